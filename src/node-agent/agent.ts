@@ -85,7 +85,7 @@ async function startHollow(config: AgentConfig, masters: MasterList, logger: Log
       count === 1 || certDir === undefined
         ? config.tls
         : { ...config.tls, certFile: join(certDir, `${name}.crt`), keyFile: join(certDir, `${name}.key`) };
-    // With many nodes, the certificate files are not watched. The renewer triggers the reload instead.
+    // With more than one node, the certificate files are not watched. `keepCertificates` triggers the reload instead.
     const own = new ReloadingCertificates(tls, (problem) => logger.error({ problem, node: name }, 'certificates'), {
       watches: count === 1,
     });

@@ -50,7 +50,7 @@ export interface AgentSettings extends ReservationSettings, PolicySettings {
   /** Whether the commands that write containerd's configuration enable SELinux in it. Default false. */
   readonly seLinux?: boolean;
   readonly tlsPolicy?: TlsPolicy;
-  /** Exec, attach and port-forward connections without traffic end after this time. Default never. */
+  /** Exec, attach and port-forward connections end after one to two times this long without traffic. Default never. */
   readonly streamIdleTimeoutMs?: number;
   /**
    * This field and the next two configure `/logs/` on the agent's port. Their defaults are true, false and `/var/log`.
@@ -98,7 +98,7 @@ export interface AgentSettings extends ReservationSettings, PolicySettings {
 export interface AgentConfig extends AgentSettings {
   readonly nodeName: string;
   readonly dataDir: string;
-  /** host:port of every master's gRPC listener. */
+  /** The initial gRPC addresses (host:port) of the masters. The agent discovers the others from any running master. */
   readonly masters: readonly string[];
   readonly tls: {
     readonly caFile: string;

@@ -179,11 +179,11 @@ export interface NodeAgent {
   reportVolumesInUse(names: readonly string[]): Promise<void>;
   /** Absent on hollow nodes. */
   readonly pages: NodePages | undefined;
-  /** @throws Error while the agent is starting */
+  /** The node's API client. Reading this property throws while the agent is starting. */
   readonly api: NodeApi;
   /** The objects that the masters have assigned to this node. */
   readonly wanted: WantedSet;
-  /** @throws Error when no master issues the token */
+  /** Requests a service account token for a pod. @throws Error when no master issues the token */
   issueToken(ask: TokenAsk): Promise<Token>;
   /**
    * Prepares for a host shutdown: stops the pod workers, and reports the node and its pods as not ready. `reported`

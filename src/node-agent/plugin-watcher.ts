@@ -48,7 +48,7 @@ interface Entry<P> {
 
 export class PluginWatcher<P extends RegisteredPlugin> {
   readonly #options: PluginWatcherOptions<P>;
-  /** By socket name, oldest first. */
+  /** The entries by socket name, oldest first. */
   readonly #entries = new Map<string, Entry<P>>();
   /**
    * Serializes registration attempts per socket name, so that an attempt for a replaced socket cannot finish after the

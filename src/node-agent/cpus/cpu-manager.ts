@@ -84,7 +84,10 @@ export class CpuManager {
     return formatCpuList(this.ofContainer(podUid, container)) || this.#shared;
   }
 
-  /** Assigns exclusive CPUs to the pod, unless it already has them. */
+  /**
+   * Assigns exclusive CPUs to the pod if it qualifies and has none yet. Returns a rejection if its request cannot be
+   * met.
+   */
   assign(pod: WantedPod): Rejection | undefined {
     const { initContainers = [], containers } = pod.spec;
     if (!this.isStatic || this.#assigned.has(pod.metadata.uid)) return undefined;
@@ -122,7 +125,10 @@ export class CpuManager {
     this.#saved.add(podUid);
   }
 
-  /** @throws Error when the file cannot be written; the pod keeps its CPUs then */
+  /**
+   * Returns the pod's CPUs to the shared pool. @throws Error when the file cannot be written; the pod then keeps its
+   * CPUs
+   */
   release(podUid: string): void {
     if (this.#saved.has(podUid)) this.#write([...this.#saved].filter((uid) => uid !== podUid));
     this.#saved.delete(podUid);

@@ -12,7 +12,7 @@ export interface Cpu {
   readonly numaNode: number;
 }
 
-/** The online CPUs, by id. @throws Error when the kernel does not list them */
+/** Returns the online CPUs, sorted by ID. @throws Error when the kernel does not list them */
 export async function readTopology(root = '/sys/devices/system/cpu'): Promise<Cpu[]> {
   const online = parseCpuList(await readFile(join(root, 'online'), 'utf8'));
   return Promise.all(online.map((id) => readCpu(join(root, `cpu${id}`), id)));

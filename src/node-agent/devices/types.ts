@@ -47,7 +47,7 @@ export interface PodDevices {
   holders(): string[];
   /** The container's `allocatedResourcesStatus`. */
   healthOf(pod: WantedPod, container: Container): ResourceStatus[];
-  /** For admission: the devices that are healthy or in use, for each resource whose plugin is connected. */
+  /** For admission: the number of devices that are healthy or in use, for each resource whose plugin is connected. */
   usable(): Resources;
 }
 

@@ -26,7 +26,7 @@ const DEFAULT_POD_GRACE_S = 30;
 
 export interface Evictable {
   readonly pod: WantedPod;
-  /** Undefined once the pod has terminated. */
+  /** The admitted pod. Undefined if the pod is not admitted or has terminated. */
   readonly admitted: WantedPod | undefined;
   evict(message: string, graceMs: number): void;
 }

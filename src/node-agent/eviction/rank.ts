@@ -15,7 +15,7 @@ export interface PodUsage {
   readonly inodes: number;
   readonly processes: number;
   readonly containers: readonly { readonly name: string; readonly memoryBytes: number; readonly diskBytes: number }[];
-  /** The bytes used by each disk-backed or memory-backed volume. */
+  /** The bytes used by each volume that is stored on the node's disk. Memory-backed volumes are not included. */
   readonly volumeBytes: ReadonlyMap<string, number>;
 }
 

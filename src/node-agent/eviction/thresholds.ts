@@ -33,7 +33,10 @@ export interface Pressure {
 
 export const NO_PRESSURE: Pressure = { memoryPressure: false, diskPressure: false, pidPressure: false };
 
-/** Kubelet's defaults, plus `pid.available`: a node that has run out of PIDs cannot even stop a pod. */
+/**
+ * Kubelet's defaults without `imagefs.inodesFree`, plus `pid.available`: a node that has run out of PIDs cannot even
+ * stop a pod.
+ */
 export const DEFAULT_THRESHOLDS: Readonly<Partial<Record<SignalName, string>>> = {
   'memory.available': '100Mi',
   'nodefs.available': '10%',

@@ -47,7 +47,10 @@ export class ImageCollector {
     return this.#path;
   }
 
-  /** @throws RuntimeError */
+  /**
+   * Lists the images, and removes unused ones that exceed the maximum age or are needed to free disk space. @throws
+   * RuntimeError
+   */
   async look(): Promise<void> {
     const { runtime, highPercent, lowPercent, maxAgeSeconds } = this.#options;
     await this.#note();

@@ -13,7 +13,7 @@ import { renameDurably, syncPath } from '../../lib/fs/durable-file.ts';
 
 export interface RotationLimits {
   readonly maxBytes: number;
-  /** Includes the file that is being written. */
+  /** The maximum number of log files per container, including the file that is being written. */
   readonly maxFiles: number;
 }
 
@@ -27,8 +27,8 @@ export interface KeptLogs {
 export const DEFAULT_ROTATION: RotationLimits = { maxBytes: 10 * 1024 * 1024, maxFiles: 5 };
 
 /**
- * Resolves with the size of the rotated file, or 0 if the log is below the limit. `reopen` makes the runtime open a new
- * file.
+ * Resolves with the size of the rotated file, or 0 if the log is missing or below the limit. `reopen` makes the runtime
+ * open a new file.
  * @throws Error if the rotation fails; the runtime then keeps logging
  */
 export async function rotateLog(

@@ -58,7 +58,7 @@ export function parseProviderConfig(text: string): CredentialProvider[] {
   });
 }
 
-/** Parses a Go duration such as `1h30m`. Returns undefined if it is invalid or negative. */
+/** Parses a Go duration such as `1h30m` into milliseconds. Returns undefined if it is invalid or negative. */
 export function parseDuration(text: string): number | undefined {
   const ms = parseDurationMs(text);
   return ms !== undefined && ms >= 0 ? ms : undefined;

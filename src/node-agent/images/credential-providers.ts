@@ -92,7 +92,7 @@ export class CredentialProviders {
   }
 }
 
-/** @throws Error that names the file when it cannot be used */
+/** Loads the providers from their configuration file. @throws Error that names the file when it cannot be used */
 export async function readProviders(
   files: { readonly config: string; readonly binDir: string },
   clock: Clock,

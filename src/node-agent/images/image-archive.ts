@@ -40,7 +40,7 @@ export interface ArchivedImage {
 export interface ImageArchive {
   readonly blobs: readonly Blob[];
   readonly images: readonly ArchivedImage[];
-  /** A blob's bytes in chunks of at most 1 MiB, from `offset` on. */
+  /** Yields a blob's bytes from `offset` on. Bytes from the archive come in chunks of at most 1 MiB. */
   read(blob: Blob, offset: number): AsyncGenerator<Uint8Array>;
   close(): Promise<void>;
 }

@@ -49,7 +49,7 @@ export class ImageRecords {
    * successful pull clears the entry.
    */
   readonly #cutOff = new Set<string>();
-  /** By image id. */
+  /** The images that the agent has pulled, by image ID. */
   readonly #pulled = new Map<string, PulledImage>();
   #answers: readonly RegistryAnswer[] | undefined;
 
@@ -79,7 +79,7 @@ export class ImageRecords {
     return mustVerify(image, { access, pulled }, credentials, this.#options.settings);
   }
 
-  /** False for a preloaded image, which may not be available for pulling again. */
+  /** Whether the agent pulled the image. False for a preloaded image, which may not be available from any registry. */
   wasPulled(id: string): boolean {
     return this.#pulled.has(id);
   }

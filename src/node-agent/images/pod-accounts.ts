@@ -7,7 +7,7 @@ import type { Token, TokenAsk } from '../volumes/pod-tokens.ts';
 import type { Credential, SecretReference } from './registry-auth.ts';
 
 const audience = 'registry.trimast.io';
-/** The minimum token lifetime. The token is used immediately. */
+/** The shortest token lifetime that the API allows. It is enough, because the token is used immediately. */
 const lifeSeconds = 600;
 
 type AccountPod = Pick<WantedPod, 'metadata' | 'spec'>;

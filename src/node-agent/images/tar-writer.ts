@@ -13,7 +13,7 @@ export type TarEntry =
 const TYPE = { file: '0', directory: '5', symlink: '2' } as const;
 const DEFAULT_MODE = { file: 0o644, directory: 0o755, symlink: 0o777 } as const;
 
-/** @throws Error for a name or link target that does not fit into ustar's 100 bytes. */
+/** Returns the archive. @throws Error for a name or link target that does not fit into ustar's 100 bytes. */
 export function writeTar(entries: readonly TarEntry[]): Buffer {
   const parts: Uint8Array[] = [];
   for (const entry of entries) {

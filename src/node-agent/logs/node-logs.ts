@@ -38,7 +38,10 @@ export interface NodeLogsOptions {
   readonly settings: LogSettings;
   /** Resolves the host names of log destinations. */
   readonly lookup: LookupFunction;
-  /** Decides where pipelines outside kube-system may connect. Without it, only loopback and link-local are refused. */
+  /**
+   * Decides where pipelines outside kube-system may connect. Without it, only the fixed ranges of `addressesOfNodes`
+   * (such as loopback, link-local and multicast) are refused.
+   */
   readonly network?: KnownNetwork | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -132,7 +135,9 @@ export class NodeLogs {
   }
 }
 
-/** Returns the file that this agent logs to, or nothing if stdout is not a file, as with the journal. */
+/**
+ * Returns a list with the file that this agent logs to. The list is empty if stdout is not a file, as with the journal.
+ */
 function ownLog(): string[] {
   try {
     const path = readlinkSync('/proc/self/fd/1');

@@ -10,7 +10,7 @@ export interface TenantRouteOptions {
   readonly namespace: string;
   readonly view: KnownNetwork;
   readonly lookup: LookupFunction;
-  /** Refused in every cluster: loopback, link-local and multicast. */
+  /** The address ranges that are refused in every cluster, such as loopback, link-local and multicast. */
   readonly forbidden: BlockList;
 }
 

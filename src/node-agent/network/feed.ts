@@ -27,8 +27,8 @@ const SUSPECTS_LIFE_MS = 5_000;
 const SAVE_DELAY_MS = 15_000;
 /**
  * The keepalive ping interval. It is short, because pods' API requests are still routed to a master that lost power
- * until the feed switches to another master. It grows with the number of nodes, so that the masters receive about 200
- * pings a second up to 1,000 nodes.
+ * until the feed switches to another master. It grows with the number of nodes, so that the masters receive at most
+ * about 200 pings a second in a cluster of up to 1,000 nodes.
  */
 const PING_MS = { min: 1_000, max: 5_000, perNode: 5 };
 const CHANNEL_OPTIONS: grpc.ClientOptions = {
@@ -79,9 +79,12 @@ export class NetworkFeed {
   #cancelTimer: (() => void) | undefined;
   /** Whether the current stream has delivered its first message. */
   #isBegun = false;
-  /** The view may lack pods outside this node's scope. */
+  /** Whether the view may lack pods outside this node's scope. */
   #isScoped = false;
-  /** The view's pods differ from what a master expects, so the stream cannot be resumed. */
+  /**
+   * Whether the next stream must request the full set, because the view is incomplete or its pods differ from what a
+   * master expects.
+   */
   #needsFullSet = false;
   #end: ((reason?: unknown) => void) | undefined;
   #cancelSuspects: (() => void) | undefined;

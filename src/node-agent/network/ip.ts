@@ -21,7 +21,7 @@ export interface IpLink {
   readonly addr_info?: readonly { readonly local?: string; readonly prefixlen?: number; readonly scope?: string }[];
 }
 
-/** @throws Error with the program's error output */
+/** Runs `ip` and returns its output. @throws Error with the program's error output */
 export async function ip(...args: string[]): Promise<string> {
   const { stdout } = await run('ip', args, { timeout: commandTimeoutMs, maxBuffer: maxOutputBytes });
   return stdout;
@@ -34,7 +34,7 @@ export async function ipJson<T>(...args: string[]): Promise<T[]> {
 }
 
 /**
- * Runs many commands in one process. `force` continues after a failed command. @throws Error with the program's error
+ * Runs many commands in one process. With `force`, failed commands are ignored. @throws Error with the program's error
  * output
  */
 export function ipBatch(lines: readonly string[], options: { force?: boolean } = {}): Promise<void> {

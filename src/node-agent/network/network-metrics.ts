@@ -10,7 +10,7 @@ const syncBuckets = Array.from({ length: 15 }, (_, i) => 0.001 * 2 ** i);
 
 export interface NetworkMetricsSources {
   readonly view: NetworkView;
-  /** Policies that select pods of any node. */
+  /** The number of NetworkPolicies that this node knows. */
   policyCount(): number;
   dnsAnswers(): Readonly<Record<string, number>>;
   dnsResponses(): Iterable<readonly [rcode: string, count: number]>;

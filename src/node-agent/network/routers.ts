@@ -63,7 +63,10 @@ export class Routers {
     });
   }
 
-  /** Routers that support graceful restart keep the routes until the next agent process connects. */
+  /**
+   * Closes the sessions without withdrawing the routes. Routers that support graceful restart keep the routes until the
+   * next agent process connects.
+   */
   stop(): void {
     this.#unsubscribe();
     this.#cancelCheck?.();

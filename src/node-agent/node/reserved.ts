@@ -1,6 +1,6 @@
 /**
- * Computes the resources that are not available to pods: the system and kube reservations, and the hard eviction
- * thresholds. Pure.
+ * Computes the resources that are not available to pods: the system and kube reservations, the memory of huge pages,
+ * and the hard eviction thresholds. Pure.
  */
 import { toResources } from '../../api/meta/pod-resources.ts';
 import { parseCpuList } from '../../lib/cpu-list.ts';

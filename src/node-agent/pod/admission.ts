@@ -40,7 +40,10 @@ export interface NodeCapacity {
   readonly hasGroupsPolicy?: boolean;
 }
 
-/** `others` are the admitted pods that have not terminated. */
+/**
+ * Returns why the pod cannot run on this node, or undefined if it can. `others` are the admitted pods that have not
+ * terminated.
+ */
 export function admit(pod: WantedPod, others: readonly WantedPod[], node: NodeCapacity): Rejection | undefined {
   return (
     checkPressure(pod, node) ??

@@ -62,7 +62,11 @@ export function containerLogPath(name: string, attempt: number): string {
   return `${name}/${attempt}.log`;
 }
 
-/** @throws RunAsNonRootError, or Error if the container asks for access that the API refuses */
+/**
+ * Returns the runtime's configuration for the container.
+ *
+ * @throws RunAsNonRootError, or Error if the container requests host access that the API refuses
+ */
 export function containerSpec(pod: WantedPod, container: Container, context: ContainerContext): ContainerSpec {
   checkHostAccess(pod, container);
   const { namespace, name, uid } = pod.metadata;

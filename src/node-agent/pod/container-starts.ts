@@ -116,7 +116,10 @@ export class ContainerStarts {
     return containerSpec(given, container, withEdits(own, await context.devices?.editsFor(pod, container)));
   }
 
-  /** @throws Error when the target container of an ephemeral container is not running. */
+  /**
+   * Returns the ID of an ephemeral container's target container, if it names one. @throws MissingObjectError when the
+   * target is not running
+   */
   #targetOf({ targetContainerName: name }: AnyContainer): string | undefined {
     if (!name) return undefined;
     const target = newestOf(this.#pod.seen.containers, name);

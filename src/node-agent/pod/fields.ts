@@ -49,7 +49,10 @@ export function fieldValue(path: string, context: FieldContext): string {
   }
 }
 
-/** Formats one `key="value"` per line, sorted by key. Plain text is quoted as by Go's %q. */
+/**
+ * Formats one `key="value"` per line, sorted by key. Values are quoted as JSON strings, which matches Go's %q for plain
+ * text.
+ */
 function mapText(map: Record<string, string> | undefined): string {
   return Object.keys(map ?? {})
     .sort()

@@ -71,7 +71,11 @@ function swapLimit({ memoryLimitBytes }: ContainerResources, pod: WantedPod, con
   return { unified: { 'memory.swap.max': String(swapShare(pod, container, policy)) } };
 }
 
-/** A Burstable container's share of swap equals its memory request's share of the node's memory. */
+/**
+ * Returns the container's swap in bytes. Under LimitedSwap, a Burstable container's share of swap equals its memory
+ * request's share of the node's memory. Critical pods, and containers whose memory request equals their limit, get
+ * none.
+ */
 function swapShare(pod: WantedPod, { resources }: Container, policy: NodePolicy): number {
   if (policy.swapBehavior !== 'LimitedSwap' || podQos(pod) !== 'Burstable' || isCritical(pod)) return 0;
   const request = bytes(resources?.requests?.memory);

@@ -6,7 +6,10 @@ import type { WantedPod } from './types.ts';
 
 type Amounts = Record<string, string | number>;
 
-/** The first argument is the pod with its allocation. `actual` holds the pod-level resources applied to its cgroup. */
+/**
+ * Returns the pod-level resource fields of the status. The first argument is the pod with its allocated resources.
+ * `actual` holds the pod-level resources applied to its cgroup.
+ */
 export function podLevelStatus(
   { spec }: WantedPod,
   actual: ResourceRequirements | undefined,

@@ -43,7 +43,10 @@ export class PodReport {
     return this.#told !== '';
   }
 
-  /** `isWanted` is false once the masters no longer know the pod. Its status is then not sent. */
+  /**
+   * Recomputes the status, and sends it if needed. `isWanted` is false once the masters no longer know the pod; its
+   * status is then not sent.
+   */
   update({ observed, ending, next, hasRecursiveReadOnly }: Finding, isWanted: boolean): void {
     const { given, wanted, context } = this.#pod;
     const before = this.#status;

@@ -21,7 +21,8 @@ export function considerResize(pod: CurrentPod): void {
 }
 
 /**
- * The pod's own limits are raised first and lowered last, so that they never constrain a container during the resize.
+ * Applies the allocated resources to the running containers. The pod's own limits are raised first and lowered last, so
+ * that they never constrain a container during the resize.
  */
 export async function resizeContainers(pod: CurrentPod, containers: StepOf<'resize'>['containers']): Promise<void> {
   const { context, resources, given } = pod;

@@ -159,7 +159,8 @@ export class ImagePuller {
     await shared
       .during(answer, () => runtime.pullImage(image, undefined, signal))
       .catch(() => {
-        // No node has the complete image any more. The registry's error is the more useful one.
+        // The pull of the known digest failed too, for example because no node has the complete image. The registry's
+        // error is the more useful one.
         throw failure;
       });
     return answer;

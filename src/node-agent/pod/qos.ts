@@ -14,7 +14,10 @@ const MAX_CPU_SHARES = 262_144;
 
 const GUARANTEED_OOM_SCORE = -997;
 
-/** Prefers the class in the pod's status, so that a running pod never moves to another cgroup. */
+/**
+ * Returns the pod's QoS class. It prefers the class in the pod's status, so that a running pod never moves to another
+ * cgroup.
+ */
 export function podQos(pod: WantedPod): QosClass {
   return (pod.status?.qosClass as QosClass | undefined) ?? qosClass(pod);
 }

@@ -1,7 +1,10 @@
 /** Decides whether the submounts of a read-only volume are read-only too (`recursiveReadOnly`). Pure. */
 import type { VolumeMount, VolumeMountStatus } from '../../api/generated/types/core-v1.ts';
 
-/** `isSupported` refers to the pod's runtime handler. @throws Error when the mode is Enabled but unsupported */
+/**
+ * Whether the mount is recursively read-only. `isSupported` says whether the pod's runtime handler supports that.
+ * @throws Error when the mode is Enabled but unsupported
+ */
 export function isRecursivelyReadOnly({ name, recursiveReadOnly: mode }: VolumeMount, isSupported: boolean): boolean {
   if (mode === 'Enabled' && !isSupported) {
     const what = `volume "${name}" requested recursive read-only mode, but it is not supported by the runtime`;

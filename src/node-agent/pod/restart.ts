@@ -6,7 +6,10 @@ import type { Container } from '../../api/generated/types/core-v1.ts';
 import type { RuntimeContainer } from '../runtime/runtime.ts';
 import { annotationKeys } from './types.ts';
 
-/** An init container without its own policy is restarted until it succeeds, unless the pod's policy is Never. */
+/**
+ * Whether the exited container is restarted. An init container without its own policy is restarted until it succeeds,
+ * unless the pod's policy is Never.
+ */
 export function shouldRestart(
   container: Container,
   podPolicy: string | undefined,

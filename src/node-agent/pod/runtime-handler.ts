@@ -12,8 +12,8 @@ export interface RuntimeHandlers {
 }
 
 /**
- * The default handler has an empty name. The runtime itself checks that the handler exists. @throws Error that says why
- * the pod cannot run here.
+ * Returns the pod's runtime handler. The default handler has an empty name. The runtime itself checks that the handler
+ * exists. @throws Error that says why the pod cannot run here.
  */
 export function runtimeHandler({ spec }: WantedPod, { find, handlers }: RuntimeHandlers): RuntimeHandler {
   const { runtimeClassName: name } = spec;

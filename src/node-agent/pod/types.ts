@@ -135,7 +135,10 @@ export function ephemeralContainers(spec: WantedPod['spec']): AnyContainer[] {
   return (spec.ephemeralContainers ?? []) as AnyContainer[];
 }
 
-/** Returns the container of this name with the highest attempt number. */
+/**
+ * Returns the container of this name with the highest attempt number. With `sandboxId`, only containers in that sandbox
+ * count.
+ */
 export function newestOf(
   containers: readonly RuntimeContainer[],
   name: string,

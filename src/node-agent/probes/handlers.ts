@@ -7,7 +7,7 @@ import { GrpcClient } from '../../lib/grpc/service.ts';
 import { type Runtime, RuntimeError } from '../runtime/runtime.ts';
 import { probeHttp } from './http-probe.ts';
 
-/** The amount of a response body or command output that is kept for messages. */
+/** The maximum number of bytes of a command's output that are kept for messages. */
 const MAX_OUTPUT_BYTES = 10 * 1024;
 
 export interface Handler {
@@ -34,7 +34,7 @@ export interface HandlerResult {
   readonly isWarning?: boolean;
 }
 
-/** Never throws: any error becomes a failed result. */
+/** Runs a probe or hook handler. Never throws: any error becomes a failed result. */
 export async function runHandler(handler: Handler, target: HandlerTarget, timeoutMs: number): Promise<HandlerResult> {
   try {
     if (handler.exec) return await runExec(handler.exec.command ?? [], target, timeoutMs);

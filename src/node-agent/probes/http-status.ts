@@ -33,7 +33,10 @@ export async function httpStatus(question: HttpQuestion, timeoutMs: number): Pro
   return (await httpAnswer(question, timeoutMs)).status;
 }
 
-/** @throws Error when the request is invalid, the response times out, or it is not HTTP */
+/**
+ * Sends one GET request and returns the response. @throws Error when the request is invalid, the connection fails, or
+ * the response times out or is not HTTP
+ */
 export async function httpAnswer(question: HttpQuestion, timeoutMs: number): Promise<HttpAnswer> {
   const { host, port } = question;
   const head = headOf(question);

@@ -36,7 +36,10 @@ function aligned(atMs: number, periodMs: number): number {
   return Math.round(atMs / gridMs) * gridMs;
 }
 
-/** `ok` is undefined if the probe could not be run. Only the due time changes then. */
+/**
+ * Returns the state after one probe result. `ok` is undefined if the probe could not be run; then only the due time
+ * changes.
+ */
 export function afterResult(state: ProbeState, ok: boolean | undefined, nowMs: number): ProbeState {
   const periodMs = Math.max(1000, seconds(state.probe.periodSeconds, 10));
   const isSteady = ok === true && state.result === 'success';

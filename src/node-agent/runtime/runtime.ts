@@ -333,7 +333,7 @@ export interface Runtime {
   imageStatus(image: string): Promise<FoundImage | undefined>;
   /** All images on this machine. */
   listImages(): Promise<RuntimeImage[]>;
-  /** Containers that use the image keep running. */
+  /** Removes the image. Containers that use it keep running. */
   removeImage(id: string): Promise<void>;
   /** Returns the file system that holds images and writable layers. */
   imageFileSystem(): Promise<{ path: string; usedBytes: number }>;

@@ -234,7 +234,7 @@ export class Heartbeats {
     return true;
   }
 
-  /** A failed connection is retried with the next heartbeat. */
+  /** Connects to the master and opens its stream. A failed connection is retried with the next heartbeat. */
   #connect(address: string): void {
     if (this.#connecting.has(address)) return;
     this.#connecting.add(address);
@@ -245,7 +245,7 @@ export class Heartbeats {
     this.#masters.connect(address).then(settle, () => settle());
   }
 
-  /** A stream that closes is reopened with the next heartbeat. */
+  /** Opens the heartbeat stream to the master. A stream that closes is reopened with the next heartbeat. */
   #open(address: string, client: DispatcherClient): void {
     const stream = openStream(client);
     const forget = () => {

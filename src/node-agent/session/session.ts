@@ -206,7 +206,7 @@ export class Session {
     this.#connect();
   }
 
-  /** Unacknowledged reports are dropped. The next agent process reports its state again. */
+  /** Ends the session, and drops unacknowledged reports. The next agent process reports its state again. */
   stop(): void {
     this.#stopped = true;
     this.#cancelRetry?.();
@@ -288,7 +288,7 @@ export class Session {
     return this.#isWelcome;
   }
 
-  /** @throws Error from the last master tried */
+  /** Requests a service account token from any master. @throws Error from the last master tried */
   async issueToken(ask: TokenAsk): Promise<Token> {
     const request = { ...ask, expirationSeconds: BigInt(ask.expirationSeconds) };
     const { token, expiresAtMs } = await this.#callAnyMaster((client, options) =>
@@ -321,8 +321,8 @@ export class Session {
   }
 
   /**
-   * The status of a starting pod is sent only if the start is slow, because most pods are running before a client could
-   * read it.
+   * Queues a pod's status. The status of a starting pod is sent only if the start is slow, because most pods are
+   * running before a client could read it.
    */
   sendPodStatus(pod: PodRef, status: PodStatus, canWait = false): void {
     const update = { kind: StatusUpdate_Kind.POD_STATUS, ...pod.metadata, object: encode(status) };
@@ -345,7 +345,10 @@ export class Session {
     this.#report({ kind: StatusUpdate_Kind.NODE_STATUS, name: this.#options.nodeName, object: encode(status) });
   }
 
-  /** A warning is sent at once, with all earlier delayed updates, because a user may be looking for the cause. */
+  /**
+   * Queues an event. A warning is sent at once, with all earlier delayed updates, because a user may be looking for the
+   * cause.
+   */
   sendEvent(event: KubernetesObject & { readonly type?: string }): void {
     const { namespace = '', name = '' } = event.metadata ?? {};
     this.#isRestDue ||= event.type === 'Warning';

@@ -26,7 +26,7 @@ export function stopTermsFor(pod: WantedPod, { name, lifecycle, ports }: Contain
   };
 }
 
-/** Containers that an earlier version started get the defaults. */
+/** Returns the settings stored on a container. Containers that an earlier version started get the defaults. */
 export function stopTermsOf({ annotations }: RuntimeContainer): StopTerms {
   const stored = annotations[annotationKeys.stopTerms];
   return { graceSeconds: defaultGraceSeconds, isCritical: false, ...(stored && JSON.parse(stored)) };

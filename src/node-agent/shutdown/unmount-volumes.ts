@@ -18,7 +18,10 @@ const roundTimeoutMs = 10_000;
  */
 const rounds = 2;
 
-/** Never rejects. `roots`: the directories below which pods' volumes are mounted or staged. */
+/**
+ * Unmounts the file systems below `roots`, the directories under which pods' volumes are mounted or staged. Never
+ * rejects.
+ */
 export async function unmountVolumes(roots: readonly string[], logger: Pick<Logger, 'warn'>): Promise<void> {
   try {
     const resolved = await Promise.all(roots.map((root) => realpath(root)));

@@ -10,7 +10,10 @@ export const configAnnotations = {
   mirror: 'kubernetes.io/config.mirror',
 } as const;
 
-/** Pods from the API never count as static on the node; see {@link asFromApi}. */
+/**
+ * Whether the pod comes from a manifest file on the node. Pods from the API never count as static; see
+ * {@link asFromApi}.
+ */
 export function isStatic({ metadata }: Pod): boolean {
   return metadata?.annotations?.[configAnnotations.source] === 'file';
 }
@@ -19,7 +22,10 @@ export function isMirror({ metadata }: Pod): boolean {
   return metadata?.annotations?.[configAnnotations.mirror] !== undefined;
 }
 
-/** Only pods that the node read from a file are static, so an annotation cannot make an API pod critical. */
+/**
+ * Overwrites the source annotation of a pod from the API if it claims another source. Only pods that the node read from
+ * a file are static, so an annotation must not make an API pod critical.
+ */
 export function asFromApi<P extends Pod>(pod: P): P {
   const { annotations } = pod.metadata ?? {};
   if ((annotations?.[configAnnotations.source] ?? 'api') === 'api') return pod;

@@ -26,7 +26,7 @@ export interface ManifestFolderOptions {
   readonly logger: Logger;
   /** Called with all pods whenever any has changed. */
   readonly onChange: (pods: readonly WantedPod[]) => void;
-  /** Called for an invalid or unreadable file, once per content. */
+  /** Called for an invalid or unreadable file, or a duplicate pod. A problem that lasts is reported only once. */
   readonly onProblem: (message: string) => void;
 }
 

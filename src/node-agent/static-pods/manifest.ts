@@ -16,7 +16,7 @@ import { configAnnotations } from './annotations.ts';
 
 const POD_TYPE = 'io.k8s.api.core.v1.Pod';
 
-/** @throws Error that says what is wrong with the text. */
+/** Returns the static pod that the text describes. @throws Error that says what is wrong with the text. */
 export function podOfManifest(text: string, file: string, nodeName: string): WantedPod {
   const { value } = parseYaml(text);
   const { apiVersion, kind } = (value ?? {}) as Pod;

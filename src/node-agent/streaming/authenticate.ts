@@ -1,6 +1,6 @@
 /**
- * Authenticates and authorizes callers of the agent's HTTPS server: masters by certificate, and others by a bearer
- * token with the right permission.
+ * Authenticates and authorizes callers of the agent's HTTPS server: masters, administrators (`system:masters`) and
+ * other nodes by certificate, and everyone else by a bearer token with the right permission.
  */
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';

@@ -1,6 +1,6 @@
 /**
  * `GET /removedLogs` lists the removed pods whose logs are still on this node, and `/removedLogs/ID/CONTAINER` returns
- * one log. Only masters may call it.
+ * one log. It requires the certificate of a master or of `system:masters`.
  */
 import type { ServerResponse } from 'node:http';
 import { join } from 'node:path';

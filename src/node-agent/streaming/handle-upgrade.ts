@@ -70,7 +70,7 @@ export async function handleUpgrade(
   }
 }
 
-/** Accepts the connection. Later failures are reported on the error channel. */
+/** Accepts the connection and runs the process. Failures after that point are reported on the error channel. */
 async function runProcess(
   upgrade: UpgradeRequest,
   selection: StreamSelection,

@@ -77,7 +77,10 @@ export interface StreamingServerOptions extends CallersOptions {
   readonly pods: PodLookup;
   /** The idle timeout for exec, attach and port-forward. If absent, there is none. */
   readonly idleTimeoutMs?: number | undefined;
-  /** If absent, only `/healthz` is served. */
+  /**
+   * Provides `/pods`, `/configz`, `/stats/summary` and the metrics. If absent, those return 404 and `/healthz` always
+   * succeeds.
+   */
   readonly nodePages?: NodePages | undefined;
   /** Absent on a hollow node. */
   readonly hostPages?: Readonly<Record<HostPage, () => Promise<object>>> | undefined;

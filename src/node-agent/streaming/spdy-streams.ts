@@ -93,7 +93,7 @@ export async function spdyStreams(connection: Duplex, selection: StreamSelection
   };
 }
 
-/** The client's JSON encoder writes one object after the other, each with a line feed. */
+/** Reads resize messages. The client's JSON encoder writes one object after the other, each followed by a line feed. */
 function readResizes(stream: SpdyStream, resizes: ResizeEvents): void {
   let pending = '';
   stream.on('data', (chunk: Buffer) => {

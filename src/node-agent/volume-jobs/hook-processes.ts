@@ -5,7 +5,10 @@
 import { endProcesses, listProcesses, readProcessFile } from '../../lib/process/process-table.ts';
 
 const endWithinMs = 10_000;
-/** A process may fork between being listed and being killed. */
+/**
+ * The maximum number of kill rounds. Several may be needed, because a process may fork between being listed and being
+ * killed.
+ */
 const maxRounds = 10;
 
 /** One run of a hook. */

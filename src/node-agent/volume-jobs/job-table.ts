@@ -40,7 +40,7 @@ export class JobTable {
     return entry.answer;
   }
 
-  /** Resolves when the job has stopped. */
+  /** Aborts the job, and resolves when it has stopped. */
   async abort(id: string): Promise<void> {
     const entry = this.#jobs.get(id);
     entry?.abort.abort();

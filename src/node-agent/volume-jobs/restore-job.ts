@@ -112,7 +112,7 @@ export async function verify(job: JobRequests['verify'], context: ResticJobConte
   return { summary: `restored ${backup} into a temporary volume` };
 }
 
-/** Creates the image, and syncs it. */
+/** Creates the image file from the backup, and syncs it. */
 export async function restoreImage(stored: StoredVolume, target: Target, image: string, context: RepositoryContext) {
   const faults = { isFull: false, isDamaged: false };
   const onError = (text: string) => {

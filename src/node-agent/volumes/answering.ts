@@ -6,7 +6,9 @@ import { runWithin, TimeoutError } from './run-within.ts';
 
 const ANSWER_WITHIN_MS = 10_000;
 
-/** @throws Error when the directory's file system does not respond */
+/**
+ * Checks that the directory's file system responds. @throws Error when it does not respond in time, or the check fails
+ */
 export async function expectAnswer(folder: string, withinMs = ANSWER_WITHIN_MS): Promise<void> {
   await runWithin(withinMs, 'stat', ['--file-system', '--format=%T', folder]).catch((error) => {
     if (!(error instanceof TimeoutError)) throw error;

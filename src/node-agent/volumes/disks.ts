@@ -17,7 +17,10 @@ export interface Disks {
   stop(): void;
 }
 
-/** A failure is logged, and the node runs without local volumes. */
+/**
+ * Starts the driver, unless local volumes are disabled and no disk holds any. A failure is logged, and the node then
+ * runs without local volumes.
+ */
 export async function startDisks(config: AgentConfig, folder: KubeletFolder, logger: Logger): Promise<Disks> {
   const { nodeName, dataDir, disks } = config;
   const defaultDisk = join(dataDir, 'disk');

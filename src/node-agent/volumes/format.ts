@@ -20,7 +20,7 @@ export interface FormatOptions {
 }
 
 /**
- * Does nothing if the device has a file system or partition table. @throws Error when it cannot be read or formatted
+ * Formats the device, unless it has a file system or partition table. @throws Error when it cannot be read or formatted
  */
 export function formatIfEmpty(device: string, type: string, { isForOneNode }: FormatOptions = {}): Promise<void> {
   const options = [...quiet(type), ...(isForOneNode && type === 'ext4' ? ['-O', 'mmp'] : [])];

@@ -89,7 +89,10 @@ export async function isMountPoint(mounter: Mounter, path: string): Promise<bool
   return (await mounter.below(dirname(path))).includes(path);
 }
 
-/** `mountinfo` is the text of /proc/PID/mountinfo. */
+/**
+ * Returns the mount points below `folder`, the most recently mounted first. `mountinfo` is the text of
+ * /proc/PID/mountinfo.
+ */
 export function mountPointsBelow(mountinfo: string, folder: string): string[] {
   return parseMounts(mountinfo)
     .map(({ target }) => target)

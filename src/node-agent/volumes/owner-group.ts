@@ -14,7 +14,10 @@ const FILE_BITS = 0o660;
 /** Tells chown(2) to keep the owner. */
 const SAME_OWNER = -1;
 
-/** With `onlyIfRootDiffers`, the contents are assumed to be correct if the root directory is. */
+/**
+ * Applies the group to the directory tree. With `onlyIfRootDiffers`, the contents are assumed to be correct if the root
+ * directory is.
+ */
 export async function giveToGroup(folder: BytePath, group: number, onlyIfRootDiffers: boolean): Promise<void> {
   const root = await lstat(folder);
   if (!(onlyIfRootDiffers && isGiven(root, group))) await giveEntry(folder, group);

@@ -175,7 +175,8 @@ class DiskStorage implements PodStorage {
   }
 
   /**
-   * An unmounted mount point does not count, because a container would write to the node's disk instead of the volume.
+   * Whether the volume is still in place. An unmounted mount point does not count, because a container would write to
+   * the node's disk instead of the volume.
    */
   async #hasVolume(podUid: string, volume: Volume): Promise<boolean> {
     const place = this.#placeOf(podUid, volume.name);
@@ -405,7 +406,10 @@ class DiskStorage implements PodStorage {
     return { containerPath, hostPath, readOnly: false, propagation: 'private', ...relabel };
   }
 
-  /** Never relabels host paths, images, or file systems whose label comes from a mount option. */
+  /**
+   * Whether the runtime must relabel the volume for SELinux. False for host paths, images, and file systems whose label
+   * comes from a mount option.
+   */
   async #isRelabeled(podUid: string, volume: Volume): Promise<boolean> {
     const { seLinux } = this.#options;
     if (!seLinux || volume.image) return false;

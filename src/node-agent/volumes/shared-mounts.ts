@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 const run = promisify(execFile);
 const COMMAND_TIMEOUT_MS = 10_000;
 
-/** @throws Error when the directory cannot be made a shared mount */
+/** Makes the directory a shared mount, unless it already lies on one. @throws Error when that fails */
 export async function shareMounts(folder: string): Promise<void> {
   if (isShared(await readFile('/proc/self/mountinfo', 'utf8'), folder)) return;
   // The bind is recursive, because existing mounts below would otherwise be hidden.

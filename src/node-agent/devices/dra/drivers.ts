@@ -20,9 +20,9 @@ const DRIVER_NAME = /^[a-z\d]([-.a-z\d]{0,61}[a-z\d])?$/i;
 export class Drivers {
   /** The names of the drivers that may have ResourceSlices. They are saved in the checkpoint. */
   readonly #known = new Set<string>();
-  /** Oldest first. */
+  /** The registered driver instances, oldest first. */
   #instances: Driver[] = [];
-  /** Cancels the pending cleanup, by driver name. */
+  /** The functions that cancel the pending deletion of each driver's ResourceSlices, by driver name. */
   readonly #cleanups = new Map<string, () => void>();
   readonly #options: ManagerOptions;
   readonly #save: () => Promise<void>;
@@ -122,7 +122,8 @@ export class Drivers {
       });
     }
     logger.info({ driver: name, slices: slices.length }, 'ResourceSlices of a missing DRA driver deleted');
-    // An instance whose socket is still there may reconnect without registering again.
+    // Keeps the driver's name while an instance is still registered, because it may reconnect without registering
+    // again.
     if (!isDue() || this.#instances.some((one) => one.name === name)) return;
     this.#known.delete(name);
     this.#cleanups.delete(name);

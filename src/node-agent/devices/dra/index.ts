@@ -24,7 +24,7 @@ type PodClaims = Readonly<Record<string, string>>;
 interface State {
   readonly drivers: readonly string[];
   readonly claims: readonly Claim[];
-  /** By pod UID. */
+  /** The claims of each pod, by pod UID. */
   readonly pods: Readonly<Record<string, PodClaims>>;
 }
 
@@ -67,7 +67,7 @@ export class DynamicResources {
     this.drivers.stop();
   }
 
-  /** By pod UID. */
+  /** The pods that hold claims, by pod UID. */
   get pods(): ReadonlyMap<string, unknown> {
     return this.#pods;
   }

@@ -33,7 +33,7 @@ export interface Assignment {
 
 interface State {
   readonly resources: readonly string[];
-  /** By pod UID. */
+  /** The assignments of each pod, by pod UID. */
   readonly pods: Readonly<Record<string, readonly Assignment[]>>;
 }
 
@@ -76,7 +76,7 @@ export class DevicePlugins {
     return this.#inventory.resources;
   }
 
-  /** By pod UID. */
+  /** The assignments of each pod, by pod UID. */
   get pods(): ReadonlyMap<string, readonly Assignment[]> {
     return this.#pods;
   }

@@ -43,7 +43,7 @@ export class Inventory {
     return this.#entries;
   }
 
-  /** @throws Error when the node has too many resources */
+  /** Adds the resource unless it is known. @throws Error when the node has too many resources */
   add(resource: string): void {
     if (this.#entries.has(resource)) return;
     if (this.#entries.size >= MAX_RESOURCES)
@@ -51,7 +51,7 @@ export class Inventory {
     this.#entries.set(resource, { devices: new Map(), isConnected: false });
   }
 
-  /** @throws Error when its plugin is not connected */
+  /** Returns the resource's plugin and devices. @throws Error when the plugin is not connected */
   connected(resource: string): { plugin: Plugin; devices: DeviceList } {
     const { plugin, devices, isConnected } = this.#entries.get(resource) ?? {};
     if (plugin && devices && isConnected) return { plugin, devices };

@@ -18,7 +18,7 @@ export interface PluginDevice {
   readonly numaNodes: readonly number[];
 }
 
-/** By device ID. */
+/** A plugin's devices, by device ID. */
 export type DeviceList = ReadonlyMap<string, PluginDevice>;
 
 export class Plugin {
@@ -46,7 +46,7 @@ export class Plugin {
     return this.#options.preStartRequired;
   }
 
-  /** Undefined when the plugin has no preference. */
+  /** Undefined if the plugin does not implement GetPreferredAllocation. */
   get prefer(): Prefer | undefined {
     if (!this.#options.getPreferredAllocationAvailable) return undefined;
     return async (availableDeviceIDs, mustIncludeDeviceIDs, allocationSize) => {

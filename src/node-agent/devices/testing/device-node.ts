@@ -16,7 +16,7 @@ export class DeviceNode {
   readonly folder = new KubeletFolder(join(this.#root, 'kubelet'));
   readonly stateDir = join(this.#root, 'devices');
   readonly clock = new ManualClock();
-  /** By `resource/name`. */
+  /** The objects that the API returns, by `resource/name`. */
   readonly objects = new Map<string, object>();
   readonly apiCalls: string[] = [];
   activePods: WantedPod[] = [];

@@ -110,7 +110,7 @@ export const fakeDriverName = 'gpu.example.com';
 
 /** Prepares one device for each of the requests `big` (through a subrequest) and `small`. */
 export class FakeDraDriver extends FakeServer {
-  /** The error for each claim. */
+  /** The error that the driver returns for every claim; empty means success. */
   error = '';
   /** Set once the agent watches the health of devices. */
   report: ((device: string, health: 0 | 1 | 2, message: string) => void) | undefined;

@@ -46,7 +46,7 @@ function ask(
   });
 }
 
-/** @throws Error saying what is wrong */
+/** Parses the body of a request or response. @throws Error that says what is wrong with it */
 export function parseClaims(text: string): Claim[] {
   const { claims } = (JSON.parse(text) ?? {}) as { claims?: unknown };
   if (!Array.isArray(claims)) throw new Error('"claims" must be a list');

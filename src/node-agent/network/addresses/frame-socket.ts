@@ -82,7 +82,7 @@ function loadFunctions() {
   }).functions;
 }
 
-/** `struct sockaddr_ll`. */
+/** Encodes a `struct sockaddr_ll`. */
 function place(ifindex: number, type: number): Buffer {
   const address = Buffer.alloc(20);
   address.writeUInt16LE(packetFamily, 0);
@@ -91,7 +91,7 @@ function place(ifindex: number, type: number): Buffer {
   return address;
 }
 
-/** `struct sock_fprog`, and its size. */
+/** Returns the filter as a `struct sock_fprog`, and the size of that struct. */
 function filter(): [program: Buffer, bytes: number] {
   const { getRawPointer } = process.getBuiltinModule('node:ffi');
   const program = Buffer.alloc(16);

@@ -1,4 +1,4 @@
-/** Converts between the runtime interface's types and CRI messages. Pure. */
+/** Converts between the runtime interface's types and CRI messages. */
 import { existsSync, readdirSync } from 'node:fs';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import {

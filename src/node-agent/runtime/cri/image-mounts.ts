@@ -76,7 +76,10 @@ export function shortenLayers({ type, source, options }: MountOptions): MountOpt
   return { type, source, folder: common, options: options.map((option) => (option === layers ? near : option)) };
 }
 
-/** `mount` itself performs the remount that makes a bind mount read-only. */
+/**
+ * Returns the arguments of `mount` for a read-only mount. `mount` itself performs the remount that makes a bind mount
+ * read-only.
+ */
 export function mountArguments({ type, source, options }: MountOptions, target: string): string[] {
   const readOnly = options.includes('ro') ? options : [...options, 'ro'];
   return type === 'bind'

@@ -16,7 +16,10 @@ export function strayTaskOf(error: unknown): string | undefined {
   return error instanceof Error ? /cannot delete running task ([0-9a-f]+)/.exec(error.message)?.[1] : undefined;
 }
 
-/** @throws Error from gRPC; NOT_FOUND if there is no such task */
+/**
+ * Kills the container's task, waits for its exit and deletes it. @throws Error from gRPC; NOT_FOUND if there is no such
+ * task
+ */
 export async function endTask(socket: string, containerId: string, deadline: number): Promise<void> {
   const tasks = containerdClient(Tasks, socket);
   try {

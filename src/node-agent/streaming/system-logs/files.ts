@@ -10,7 +10,10 @@ const MAX_LISTED_ENTRIES = 10_000;
 /** For a larger file, only this much of the end is sent. */
 const MAX_FILE_BYTES = 1024 ** 3;
 
-/** Undefined if the path does not exist or leads out of the directory. The caller closes the handle. */
+/**
+ * Opens a path below the log directory. Returns undefined if the path does not exist or leads out of the directory. The
+ * caller closes the handle.
+ */
 export function openLog(directory: string, path: string): Promise<FileHandle | undefined> {
   return openInside(directory, path).catch((error: NodeJS.ErrnoException) => {
     // The list includes `undefined`, because `openInside` refuses a path with an error that has no code.

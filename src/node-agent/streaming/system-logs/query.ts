@@ -15,7 +15,7 @@ const MAX_PATTERN_CHARS = 1_024;
 const SERVICE_NAME = /^[\w.:@-]{1,256}$/;
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
 
-/** Undefined if the request has none of the parameters. @throws ApiError BadRequest */
+/** Parses a log query. Returns undefined if the request has none of its parameters. @throws ApiError BadRequest */
 export function parseLogQuery(params: URLSearchParams): LogQuery | undefined {
   const filters = filtersOf(params);
   if (!params.has('query') && filters.length === 0) return undefined;

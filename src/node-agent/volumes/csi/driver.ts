@@ -21,7 +21,10 @@ export interface Driver {
   close(): void;
 }
 
-/** `endpoint` is the socket path that the driver reported. @throws Error when it does not respond as a CSI driver */
+/**
+ * Connects to a driver, and queries its node info and capabilities. `endpoint` is the socket path that the driver
+ * reported. @throws Error when it does not respond as a CSI driver
+ */
 export async function greetDriver(name: string, endpoint: string, folder: KubeletFolder): Promise<Driver> {
   const socket = new DriverSocket(folder.onNode(endpoint));
   try {

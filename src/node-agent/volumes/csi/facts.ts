@@ -38,7 +38,9 @@ export function capabilityOf(use: VolumeUse, can: Driver['capabilities']): Capab
   return { accessMode, accessType: { case: 'mount', value } };
 }
 
-/** `knowsPods` means that the driver distinguishes single and multiple writers on one node. */
+/**
+ * Returns the CSI access mode. `knowsPods` means that the driver distinguishes single and multiple writers on one node.
+ */
 function modeOf(accessMode: string | undefined, knowsPods: boolean): Mode {
   switch (accessMode) {
     case 'ReadOnlyMany':

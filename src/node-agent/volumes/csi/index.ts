@@ -255,7 +255,10 @@ export class CsiVolumes {
     };
   }
 
-  /** `isNew` means that the volume is not published to the pod yet. */
+  /**
+   * Collects what is needed to publish a PersistentVolume. `isNew` means that the volume is not published to the pod
+   * yet.
+   */
   async #ofPersistent(request: ShowRequest, isNew: boolean): Promise<Request> {
     const { name, spec, pod, place, isDevice, isReadOnly } = request;
     const csi = spec.csi!;

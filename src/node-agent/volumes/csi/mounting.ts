@@ -124,7 +124,7 @@ export class Mounting {
     });
   }
 
-  /** @throws RpcError from the driver */
+  /** Unpublishes the volume, and unstages it if no other pod uses it. @throws RpcError from the driver */
   unpublish(volume: Published, driver: Driver): Promise<void> {
     return this.#turns.run(keyOf(volume), async () => {
       const target = this.#volumes.targetOf(volume);

@@ -51,7 +51,7 @@ while read -r owner <watchdog && [ "$owner" = $$ ]; do
 done
 `;
 
-/** The watchdog outlives this process. `onEnd` is called when it exits, for any reason. */
+/** Starts the watchdog, which outlives this process. `onEnd` is called when it exits, for any reason. */
 export function startWatchdog(folder: string, logger: Logger, onEnd: () => void): void {
   const child = spawn('/bin/sh', ['-c', script, 'trimast-volume-watchdog', folder], {
     detached: true,

@@ -20,7 +20,7 @@ export interface CertificateState {
   readonly pending?: PodKey | undefined;
 }
 
-/** A missing or damaged file is an empty state, which leads to a new request. */
+/** Reads the saved state. A missing or damaged file gives an empty state, which leads to a new request. */
 export async function loadState(file: string): Promise<CertificateState> {
   try {
     return JSON.parse(await readFile(file, 'utf8'));

@@ -93,7 +93,7 @@ export class PodCertificate {
     this.#wakeUp?.();
   }
 
-  /** Nothing is written once this has resolved. */
+  /** Stops the renewals. Nothing is written once this has resolved. */
   async stop(): Promise<void> {
     this.#abort.abort();
     this.#firstOutcome.resolve();
@@ -116,7 +116,7 @@ export class PodCertificate {
     }
   }
 
-  /** Returns the time until the next step. */
+  /** Runs one step of the renewal, and returns the time in milliseconds until the next. */
   async #step(): Promise<number> {
     const { clock, source, delivered, request } = this.#options;
     const { current, pending } = this.#state;
@@ -139,7 +139,7 @@ export class PodCertificate {
     return (await this.#take(status, pending)) ? 0 : MAX_SLEEP_MS;
   }
 
-  /** Returns false while the request is pending. */
+  /** Applies the signer's decision. Returns false while the request is pending. */
   async #take(status: PodCertificateRequestStatus, key: PodKey): Promise<boolean> {
     const { source, onIssued, warn } = this.#options;
     const answer = answerOf(status, key);

@@ -12,7 +12,7 @@ export interface SeLinux {
   storesLabels(target: string): Promise<boolean>;
 }
 
-/** Undefined if SELinux is disabled. Permissive mode counts as enabled. */
+/** Returns the host's SELinux configuration, or undefined if SELinux is disabled. Permissive mode counts as enabled. */
 export async function detectSeLinux(root = '/'): Promise<SeLinux | undefined> {
   const read = (path: string) => readFile(join(root, path), 'utf8').catch(() => undefined);
   const [enforce, label] = await Promise.all([read('sys/fs/selinux/enforce'), read('proc/self/attr/current')]);

@@ -34,7 +34,7 @@ export function mountLabel(pod: WantedPod, volume: string, fileContext: string):
   );
 }
 
-/** The level may contain commas, so it is quoted. */
+/** Returns the `context` mount option for a label. The label is quoted, because its level may contain commas. */
 export function contextOptions(label: string | undefined): string[] {
   return label ? [`context="${label}"`] : [];
 }

@@ -62,7 +62,10 @@ export function claimSource(
   }
 }
 
-/** @throws MissingObjectError while the claim has no volume */
+/**
+ * Returns the PersistentVolume that is bound to the volume's claim. @throws MissingObjectError while the claim is
+ * missing or unbound, or is an ephemeral claim that the pod does not own
+ */
 export function boundVolume(pod: WantedPod, volume: Volume, objects: PodObjects): PersistentVolume {
   const claimName = claimNameOf(pod.metadata.name, volume)!;
   const claim = objects.claim?.(claimName);

@@ -68,7 +68,10 @@ function isInMemory(source: EmptyDirVolumeSource | undefined): boolean {
   return source?.medium === 'Memory' || isHugePageMedium(source?.medium);
 }
 
-/** `podBytes` is the pod's memory limit, or 0. It caps the size, because tmpfs content counts toward it. */
+/**
+ * Returns the tmpfs mount options. `podBytes` is the pod's memory limit, or 0. It caps the size, because tmpfs content
+ * counts toward it.
+ */
 function memoryOptions({ sizeLimit }: EmptyDirVolumeSource, podBytes: number): string {
   const limits = [sizeLimit === undefined ? 0 : bytes(sizeLimit), podBytes].filter((limit) => limit > 0);
   return ['mode=0777', ...(limits.length === 0 ? [] : [`size=${Math.min(...limits)}`])].join(',');

@@ -31,7 +31,10 @@ export function persistentHostPath(onNode: OnNode): PersistentSource {
   };
 }
 
-/** @throws Error when the path does not match the type. */
+/**
+ * Creates the path if its type requires that, and returns its real location on the node. @throws Error when the path
+ * does not match the type.
+ */
 async function prepareHostPath(source: HostPathVolumeSource, onNode: OnNode): Promise<string> {
   const path = onNode(source.path);
   const type = source.type ?? '';

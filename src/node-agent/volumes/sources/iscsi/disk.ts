@@ -14,7 +14,7 @@ export interface DeviceFolders {
 /** The time allowed for a new disk's device node to appear, and for multipathd to combine its paths. */
 const APPEARS_WITHIN_MS = 10_000;
 
-/** @throws Error when the target has no such LUN */
+/** Returns the path of the LUN's block device. @throws Error when the LUN does not appear in time */
 export async function diskOf(
   { sys, dev }: DeviceFolders,
   target: Target,

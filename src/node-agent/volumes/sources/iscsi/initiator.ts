@@ -112,7 +112,10 @@ function unless(...codes: readonly number[]): (error: unknown) => string {
   };
 }
 
-/** The error never includes the command line, which may contain a password. */
+/**
+ * Converts an iscsiadm failure to a readable error. The error never includes the command line, which may contain a
+ * password.
+ */
 function explain(error: unknown, { target, portal }: Login): Error {
   const { code, killed, stderr = '' } = error as { code?: unknown; killed?: boolean; stderr?: string };
   const what = `iSCSI target "${target}" at ${portal}`;

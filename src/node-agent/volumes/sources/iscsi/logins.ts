@@ -77,7 +77,10 @@ export class Logins {
     });
   }
 
-  /** Call after the pod's volumes are unmounted. @throws Error when a logout fails; the caller then retries */
+  /**
+   * Logs out of the sessions that only this pod used. Call it after the pod's volumes are unmounted. @throws Error when
+   * a logout fails; the caller then retries
+   */
   async release(podUid: string): Promise<void> {
     const folder = join(this.#podsRoot, podUid, FOLDER);
     for (const name of await readdir(folder).catch(() => [])) {
