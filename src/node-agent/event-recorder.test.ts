@@ -3,7 +3,7 @@ import type { KubernetesObject } from '../api/types.ts';
 import { EventRecorder } from './event-recorder.ts';
 import { testContainer, testPod } from './testing/pods.ts';
 
-it('sends repeats under the same name, each time the count doubles', () => {
+it('sends a repeated event under the same name, each time its count doubles', () => {
   const sent: KubernetesObject[] = [];
   const recorder = new EventRecorder('node-1', (event) => sent.push(event));
   for (let i = 0; i < 9; i++) recorder.podEvent(testPod(), 'Warning', 'Unhealthy', 'no', i * 1000);

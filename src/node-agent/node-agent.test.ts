@@ -143,7 +143,7 @@ describe('a restarted agent', () => {
     expect([...runtime.containers.values()].map(({ podUid, state }) => [podUid, state])).toEqual([['kept', 'running']]);
   });
 
-  it('removes pods that only the runtime knows', async () => {
+  it('removes pods that exist in the runtime but are not assigned to the node', async () => {
     const runtime = new FakeRuntime(Date.now);
     const pod = { namespace: 'default', name: 'stray', uid: 'stray' };
     runtime.sandboxes.set('s', { id: 's', pod, attempt: 0, ready: true, createdAtMs: 0 });

@@ -27,7 +27,7 @@ describe('podLimitsOf', () => {
     expect(largerLimits(a, b)).toEqual({ cpuShares: 3, cpuQuotaUs: 0, memoryBytes: 6, pids: 1 });
   });
 
-  it('cpuWeight converts shares to cgroup v2 weights as the runtime does', () => {
+  it('cpuWeight converts 2, 1024 and 262144 shares to the cgroup v2 weights 1, 100 and 10000', () => {
     expect([2, 1024, 262_144].map(cpuWeight)).toEqual([1, 100, 10_000]);
   });
 });

@@ -32,7 +32,7 @@ describe('CPU lists', () => {
   });
 });
 
-it('readTopology reads the online CPUs, also those without a topology', async () => {
+it('readTopology reads the online CPUs, including those without topology files', async () => {
   mkdirSync(join(folder, 'cpu2/topology'), { recursive: true });
   mkdirSync(join(folder, 'cpu2/node1'));
   writeFileSync(join(folder, 'online'), '0,2\n');

@@ -68,7 +68,7 @@ it('an image volume counts as use of the image, however its name is spelled', ()
   ]);
 });
 
-it('reports once each time that a pod nears its process limit', async () => {
+it('ProcessLimits reports a pod once each time that the pod nears its process limit', async () => {
   const said: string[] = [];
   let current = 10;
   const limits = new ProcessLimits({

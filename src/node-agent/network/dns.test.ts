@@ -23,7 +23,7 @@ describe('upstream servers', () => {
   });
 });
 
-it('the DNS rules bypass conntrack, and drop ICMP errors and resets while no server listens', () => {
+it('the DNS rules bypass conntrack, and drop ICMP errors and TCP resets from the DNS addresses', () => {
   expect(renderTable(dnsGuard(['10.96.0.10', 'fd00::a']))).toMatchInlineSnapshot(`
     "table inet trimast-dns {
       chain output {

@@ -88,12 +88,12 @@ describe('runtimeHandler', () => {
   const kata = { metadata: { name: 'kata' }, handler: 'kata-qemu' };
   const find = (name: string) => (name === 'kata' ? kata : undefined);
 
-  it('comes from the RuntimeClass, and is the default for pods without one', () => {
+  it('returns the handler of the RuntimeClass, or the default handler for a pod without one', () => {
     expect(runtimeHandler(testPod(), { find, handlers: [] }).name).toBe('');
     expect(runtimeHandler(testPod({ runtimeClassName: 'kata' }), { find, handlers: [] }).name).toBe('kata-qemu');
   });
 
-  it('reports a missing RuntimeClass, and missing support for user namespaces', () => {
+  it('throws for a missing RuntimeClass, and for a handler that does not support user namespaces', () => {
     expect(() => runtimeHandler(testPod({ runtimeClassName: 'gone' }), { find, handlers: [] })).toThrow(
       'runtimeclass.node.k8s.io "gone" not found',
     );

@@ -143,12 +143,12 @@ describe('serviceEnv', () => {
     });
   });
 
-  it('includes only the kubernetes Service without service links', () => {
+  it('includes only the kubernetes Service if enableServiceLinks is false', () => {
     expect([...serviceEnv(services, 'ns', false).keys()].every((name) => name.startsWith('KUBERNETES_'))).toBe(true);
     expect(serviceEnv(services, 'ns', false).get('KUBERNETES_SERVICE_HOST')).toBe('10.1.0.1');
   });
 
-  it("can be referenced and overridden by the container's env, which fails until the Services are known", () => {
+  it("returns variables that a container's env can reference and override; building that env fails until the Services are known", () => {
     const container = testContainer('app', {
       env: [
         { name: 'URL', value: 'https://$(KUBERNETES_SERVICE_HOST)' },

@@ -20,11 +20,11 @@ async function tailOf(...lines: string[]): Promise<string> {
 }
 
 describe('logTail', () => {
-  it('ends without a line feed when the output did', async () => {
+  it("ends without a line feed if the container's output had none", async () => {
     expect(await tailOf('stdout P DONE')).toBe('DONE');
   });
 
-  it('keeps the line feeds of full lines, and joins the parts of a long one', async () => {
+  it('keeps the line feeds of full lines, and joins the parts of a line that the runtime split', async () => {
     expect(await tailOf('stdout F a b', 'stderr F ', 'stdout P long ', 'stdout F line')).toBe('a b\n\nlong line\n');
   });
 

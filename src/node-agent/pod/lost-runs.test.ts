@@ -27,7 +27,7 @@ test('a lost container keeps its reported exit status', () => {
   expect(lost).toMatchObject({ exitCode: 0, reason: 'Completed', finishedAtMs: Date.parse(terminated.finishedAt) });
 });
 
-test('a container is not lost if it exists, never started, or will be restarted', () => {
+test('a container is not reported as lost if it exists, never started, or will be restarted', () => {
   const pod = testPod({ restartPolicy: 'Never' });
   expect(lostRuns(pod, running, [runtimeContainer('app')])).toEqual([]);
   expect(lostRuns(pod, undefined, [])).toEqual([]);

@@ -45,7 +45,7 @@ describe('plan: start', () => {
     expect(next(pod, {})).toMatchObject({ do: 'start-container', attempt: 0, streak: 0, kind: 'regular' });
   });
 
-  it('waits when everything runs', () => {
+  it('waits when all containers are running', () => {
     expect(next(testPod(), { containers: [runtimeContainer('app')] })).toEqual({ do: 'wait' });
   });
 });
@@ -288,7 +288,7 @@ describe('plan: resize', () => {
     expect(next(pod, { containers: both })).toEqual({ do: 'wait' });
   });
 
-  it('waits after a failure', () => {
+  it('waits for the retry time after a failed resize', () => {
     const failure = { reason: 'r', message: 'm', failures: 1, retryAtMs: 9_000 };
     const observed = { containers: both, resources: actual(amounts('1')), resize: { failure } };
     expect(next(pod, observed)).toEqual({ do: 'wait', untilMs: 9_000 });

@@ -75,7 +75,7 @@ test.each([
   await expect.poll(running).toEqual(['unrelated', 'new']);
 });
 
-test('a pod that ran when the agent started and is brought back by a restore also waits for the pod on its claim', async () => {
+test('a pod that was running at agent start, was replaced, and is brought back by a restore waits for the other pod on its claim to stop', async () => {
   const { master, runtime, running, restartAgent } = await startNode();
   const first = podOf('db', 'first', 'data');
   master.set(first);

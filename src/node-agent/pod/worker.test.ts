@@ -393,7 +393,7 @@ describe('PodWorker', () => {
     expect(events).toContain('FailedPostStartHook');
   });
 
-  it('records an event for a step that keeps failing', async () => {
+  it('records a FailedSync event for a step that keeps failing, but not for its first failure', async () => {
     start(testPod({ restartPolicy: 'Never' }));
     await until(() => last()?.phase === 'Running');
     let failures = 0;
@@ -480,7 +480,7 @@ describe('RestartAllContainers', () => {
     expect(new Set(statuses.map(({ phase }) => phase))).toEqual(new Set(['Pending', 'Running']));
   });
 
-  it('backs off before a second round', async () => {
+  it('backs off before it restarts all containers a second time', async () => {
     start(pod);
     for (const attempt of [0, 1]) {
       await finishRound(attempt);
@@ -578,7 +578,7 @@ it("caps the back-off at the node's setting", async () => {
   await until(() => runtime.calls.includes('start app 2'));
 });
 
-it('gives a pod both addresses of a dual-stack node', async () => {
+it('gives a hostNetwork pod both addresses of a dual-stack node', async () => {
   const env = [{ name: 'HOST', valueFrom: { fieldRef: { fieldPath: 'status.hostIPs' } } }];
   const pod = testPod({ hostNetwork: true, containers: [testContainer('app', { env })] });
   start(pod, { node: { ...context().node, moreHostIps: ['2001:db8::1'] } });

@@ -42,7 +42,7 @@ describe('readCgroupUsage', () => {
     disks: [{ device: '8:0', readBytes: 4096, writtenBytes: 512, reads: 2, writes: 1 }],
   };
 
-  it('reads v1', async () => {
+  it('reads the cgroup v1 files, and returns undefined for a missing cgroup', async () => {
     await files({
       'cpuacct/p/cpuacct.usage': '5000\n',
       'memory/p/memory.usage_in_bytes': '100\n',
@@ -57,7 +57,7 @@ describe('readCgroupUsage', () => {
     expect(await readCgroupUsage(folder, false, 'gone')).toBeUndefined();
   });
 
-  it('reads v2', async () => {
+  it('reads the cgroup v2 files', async () => {
     await files({
       'p/cpu.stat': 'usage_usec 5\nuser_usec 3\nnr_periods 20\nnr_throttled 5\nthrottled_usec 7\n',
       'p/memory.current': '100\n',

@@ -194,7 +194,7 @@ describe('callers', () => {
     expect((await get('/healthz', 'stranger')).statusCode).toBe(403));
   test('with the certificate of another node: 403', async () =>
     expect((await get('/healthz', 'node')).statusCode).toBe(403));
-  test.each(['/doctor', '/firewall'])('%s needs a known caller', async (path) =>
+  test.each(['/doctor', '/firewall'])('%s without a certificate: 401', async (path) =>
     expect((await get(path, null)).statusCode).toBe(401),
   );
   test('a master is served', async () => expect(await text(await get('/healthz'))).toBe('ok'));
@@ -422,7 +422,7 @@ const message = (channel: number, payload: string | Buffer) =>
   Buffer.concat([Buffer.from([channel]), Buffer.from(payload)]);
 
 describe('exec over WebSocket', () => {
-  test('v5: input, its half-close, output and success', async () => {
+  test('v5: passes the input to the command, closes it on request, and returns the output and a Success status', async () => {
     resetContainer();
     const socket = execSocket('command=cat&command=-&stdin=true&stdout=true');
     await once(socket, 'open');
@@ -502,7 +502,7 @@ describe('exec over WebSocket', () => {
     ]);
   });
 
-  test('resizes reach the terminal, and tty has no stderr', async () => {
+  test('a valid resize message reaches the terminal, and an invalid one is ignored', async () => {
     resetContainer();
     const socket = execSocket('command=cat&stdin=true&stdout=true&stderr=true&tty=true');
     await once(socket, 'open');
@@ -548,7 +548,7 @@ async function upgradeSpdy(path: string, protocol: string): Promise<Duplex> {
 }
 
 describe('SPDY/3.1', () => {
-  test('exec: streams by type, half-close, Status on the error stream', async () => {
+  test('exec: passes the input and its end to the command, and returns the output and a Success status on the error stream', async () => {
     resetContainer();
     const connection = await upgradeSpdy(
       '/exec/default/web/main?command=cat&stdin=true&stdout=true',

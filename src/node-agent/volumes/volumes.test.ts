@@ -158,7 +158,7 @@ describe('openInside', () => {
     await swap;
   });
 
-  it('reads regular files only', async () => {
+  it('readInside reads regular files only', async () => {
     await writeFile(join(folder, 'vars'), "A='1'");
     await mkdir(join(folder, 'sub'));
     expect(await readInside(folder, 'vars')).toBe("A='1'");

@@ -21,7 +21,7 @@ it('keeps the previous devices that are still free', async () => {
   ]);
 });
 
-it('refuses when too few are free', async () => {
+it('throws when too few devices are free', async () => {
   await expect(chooseDevices([request(1), request(2)], ['a', 'b'], undefined)).rejects.toThrow(
     'container "app" requests 2, but 1 are healthy and free',
   );

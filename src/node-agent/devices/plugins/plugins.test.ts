@@ -114,7 +114,7 @@ describe('allocation', () => {
     expect(await run(podWith('three'))).toBe('b');
   });
 
-  it('reports health, and counts an unhealthy device that is in use only once', async () => {
+  it('reports device health, and does not subtract an unhealthy device that is in use twice at admission', async () => {
     const plugin = await register(both);
     const pod = podWith('one');
     await run(pod);
@@ -202,7 +202,7 @@ describe('a restart of the agent', () => {
   });
 });
 
-it('serves the pod-resources API to root', async () => {
+it('serves the pod-resources API on a socket that only its owner can use', async () => {
   await register({ ...both, sick: 'Unhealthy' });
   node.activePods = [podWith('one')];
   await run(podWith('one'));

@@ -69,7 +69,7 @@ it('gives a pull a deadline of hours, and an image removal one of minutes', asyn
   expect(minutes.remove).toBeGreaterThan(1.5);
 });
 
-it('keeps the order of addresses that the runtime gives', async () => {
+it("returns a sandbox's IP addresses in the order that the runtime reports them", async () => {
   expect(await runtime.sandboxIps('s')).toEqual(['fd00::7', '10.0.0.7']);
 });
 
