@@ -57,7 +57,10 @@ function closeData(dataDir: string, logger: Logger): void {
   const { pods, kubelet, secrets: _, ...files } = dataPaths(dataDir);
   for (const folder of [dataDir, pods, kubelet]) closeFolder(folder);
   for (const problem of Object.values(files).flatMap(closeTree))
-    logger.warn({ problem }, 'other users of this machine can read data');
+    logger.warn(
+      { problem },
+      'cannot restrict a data file to its owner; other users of this machine may be able to read it',
+    );
 }
 
 type Running = Pick<Agent, 'stop'>;
@@ -141,7 +144,7 @@ async function startHollow(config: AgentConfig, masters: MasterList, logger: Log
       for (const one of ofNodes) one.refresh();
     },
   });
-  logger.info({ nodes: nodes.length }, 'hollow nodes run');
+  logger.info({ nodes: nodes.length }, 'the hollow nodes are running');
   return together(nodes, server, stopKeeping);
 }
 

@@ -189,7 +189,7 @@ export class Housekeeping {
     try {
       await work();
     } catch (error) {
-      this.#options.logger.warn({ err: error }, `housekeeping of ${what} failed`);
+      this.#options.logger.warn({ err: error }, `the housekeeping step "${what}" failed`);
     }
   }
 }

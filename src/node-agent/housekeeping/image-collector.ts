@@ -92,7 +92,7 @@ export class ImageCollector {
         freed += image.sizeBytes;
         logger.info({ image: image.tags[0] ?? image.id, bytes: image.sizeBytes }, 'image removed');
       } catch (error) {
-        logger.warn({ err: error, image: image.id }, 'image not removed');
+        logger.warn({ err: error, image: image.id }, 'cannot remove an unused image');
       }
     }
     return freed;

@@ -64,7 +64,7 @@ export class LogKeeper {
           const bytes = await rotateLog(path, limits, clock.nowMs(), () => runtime.reopenLog(id), kept);
           if (bytes > limits.maxBytes * FLOOD_FACTOR) isFlooded = true;
         } catch (error) {
-          logger.warn({ err: error, path }, 'log not rotated');
+          logger.warn({ err: error, path }, 'cannot rotate the container log');
         }
       }
     }

@@ -32,7 +32,10 @@ export class LogLinks {
       await symlink(resolve(log.path), join(this.#directory, linkName(log)));
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'EEXIST' && (await exists(log.path))) return;
-      this.#logger.warn({ err: error, path: log.path }, 'cannot link the container log; log collectors will miss it');
+      this.#logger.warn(
+        { err: error, path: log.path },
+        'cannot link the container log; log collectors miss it until a retry succeeds',
+      );
     }
   }
 

@@ -41,13 +41,13 @@ export function parseProviderConfig(text: string): CredentialProvider[] {
   if (kind !== KIND || !CONFIG_VERSIONS.includes(apiVersion)) {
     throw new Error(`has kind "${kind}" and apiVersion "${apiVersion}", must be ${KIND} of ${CONFIG_VERSIONS[0]}`);
   }
-  if (providers.length === 0) throw new Error('names no providers');
+  if (providers.length === 0) throw new Error('it lists no providers');
   return providers.map((provider, i) => {
     const where = `providers[${i}]`;
     const { name = '', matchImages = [], args = [], env = [] } = provider;
     if (name === '' || name.startsWith('.') || /[\s/]/.test(name))
-      throw new Error(`${where}.name: "${name}" is not the name of a program`);
-    if (matchImages.length === 0) throw new Error(`${where}.matchImages: names no registries`);
+      throw new Error(`${where}.name: "${name}" must be a file name without spaces, slashes or a leading dot`);
+    if (matchImages.length === 0) throw new Error(`${where}.matchImages: must list at least one image pattern`);
     if (!PROTOCOL_VERSIONS.includes(provider.apiVersion ?? ''))
       throw new Error(`${where}.apiVersion: must be one of ${PROTOCOL_VERSIONS.join(', ')}`);
     if (provider.tokenAttributes)

@@ -102,7 +102,9 @@ export async function readProviders(
     const providers = parseProviderConfig(decodeText(await readFile(files.config)));
     return new CredentialProviders({ providers, binDir: files.binDir, clock, logger });
   } catch (cause) {
-    throw new Error(`credential providers of ${files.config}: ${(cause as Error).message}`, { cause });
+    throw new Error(`cannot use the credential provider configuration ${files.config}: ${(cause as Error).message}`, {
+      cause,
+    });
   }
 }
 

@@ -217,7 +217,7 @@ async function* readRange(file: FileHandle, entry: TarFile, from: number): Async
   for (let at = from; at < entry.sizeBytes; ) {
     const chunk = Buffer.alloc(Math.min(READ_BYTES, entry.sizeBytes - at));
     const { bytesRead } = await file.read(chunk, 0, chunk.length, entry.offset + at);
-    if (bytesRead === 0) throw new Error(`archive ends within "${entry.name}"`);
+    if (bytesRead === 0) throw new Error(`the archive is truncated in the middle of "${entry.name}"`);
     yield chunk.subarray(0, bytesRead);
     at += bytesRead;
   }

@@ -68,7 +68,8 @@ function chooseNames(
   }
   return archive.images.flatMap((image) => {
     const chosen = names?.map(normalizeReference) ?? image.names;
-    if (chosen.length === 0) throw new Error(`image ${image.target.digest} in "${file}" has no name: give one`);
+    if (chosen.length === 0)
+      throw new Error(`image ${image.target.digest} in "${file}" has no name: specify a name for the import`);
     return chosen.map((name) => ({ name, target: image.target }));
   });
 }
@@ -187,7 +188,10 @@ async function waitUntilVisible(socket: string, names: readonly string[]): Promi
     }
   } catch (error) {
     if (grpcCode(error) === grpc.status.UNIMPLEMENTED) return;
-    throw new Error(`containerd stored ${names.join(', ')} but its CRI service does not see them`, { cause: error });
+    throw new Error(
+      `containerd stored ${names.join(', ')}, but its CRI service did not confirm that it sees the images`,
+      { cause: error },
+    );
   } finally {
     cri.close();
   }

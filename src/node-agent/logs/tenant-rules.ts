@@ -68,7 +68,7 @@ export class TenantRules {
     // Refuse Service addresses: a load balancer address belongs to a node, and the kernel would translate an endpoint
     // that is itself a Service.
     if (this.#serviceAddresses().some(isTarget) || this.endpointsOf(target))
-      return 'no Service has an endpoint for that port';
+      return 'the address belongs to a Service that has no usable endpoint for that port';
     const pods = [...this.#view.pods.values()].filter(({ spec }) => !spec?.hostNetwork);
     const receivers = pods.filter(({ status }) => status?.podIPs?.some(({ ip }) => isTarget(ip))).map(policyPod);
     // Refuses an address in a pod CIDR that belongs to no known pod. It may be a node's bridge, or a pod whose labels

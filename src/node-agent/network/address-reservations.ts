@@ -50,7 +50,7 @@ export class AddressReservations {
       }
     } catch (err) {
       if ((err as NodeJS.ErrnoException).code !== 'ENOENT')
-        this.#logger.warn({ err }, 'empty address reservations were not released');
+        this.#logger.warn({ err }, 'cannot release the empty reservations of pod addresses');
     }
   }
 

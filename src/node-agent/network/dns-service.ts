@@ -65,7 +65,9 @@ export class DnsService {
     this.#options = options;
     this.#servers = servers;
     if (servers.length === 0)
-      logger.warn('the host has no DNS server: pods resolve only cluster names until it has one');
+      logger.warn(
+        'no upstream DNS server is configured: pods resolve only cluster names and stub domains until there is one',
+      );
     const index = new ServiceIndex(view);
     const zone = new ClusterZone({ domain, addresses, index });
     this.#forwarder = new Forwarder({ servers, stubDomains, clock, logger });
@@ -124,7 +126,7 @@ export class DnsService {
     await giveUpDnsAddresses(this.#options.addresses).catch((error: unknown) =>
       this.#options.logger.warn(
         { err: error },
-        'cannot remove the DNS addresses; they stay on this node until the agent restarts',
+        'cannot remove the DNS addresses from this node; queries may be lost until the addresses expire',
       ),
     );
     // Waits briefly, so that queries in flight are still served.

@@ -132,7 +132,7 @@ export class Encryption {
     } catch (error) {
       const { message } = error as Error;
       if (message !== this.#error)
-        this.#options.onEvent('Warning', 'WireGuardFailed', `pod traffic to other nodes is dropped: ${message}`);
+        this.#options.onEvent('Warning', 'WireGuardFailed', `pod traffic to other nodes may be dropped: ${message}`);
       this.#error = message;
       throw error;
     }
@@ -202,7 +202,9 @@ export class Encryption {
     this.#isPublishing = true;
     void this.#options
       .annotate({ [publicKeyAnnotation]: key, [rotateAnnotation]: null })
-      .catch((error: unknown) => this.#options.logger.warn({ err: error }, 'WireGuard key not published yet'))
+      .catch((error: unknown) =>
+        this.#options.logger.warn({ err: error }, 'cannot update the WireGuard key annotation on the Node, will retry'),
+      )
       .finally(() => {
         this.#isPublishing = false;
         this.#dueIn(publishRetryMs);

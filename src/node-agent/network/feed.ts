@@ -250,7 +250,10 @@ export class NetworkFeed {
     this.#cancelSuspects = clock.setTimer(SUSPECTS_LIFE_MS, () => this.#options.view.setSuspects([]));
     const wait = Math.min(FIRST_RETRY_MS * 2 ** Math.min(this.#failures++, 10), MAX_RETRY_MS);
     const delayMs = wait * (0.5 + random());
-    logger.info({ master: address, reason: String(reason), delayMs: Math.round(delayMs) }, 'network stream lost');
+    logger.info(
+      { master: address, reason: String(reason), delayMs: Math.round(delayMs) },
+      'the network stream was lost or could not be opened, will retry',
+    );
     this.#cancelTimer = clock.setTimer(delayMs, () => this.#connect());
   }
 }

@@ -226,7 +226,7 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
       pods.checkForwarding();
       dns?.setServers(dnsServers(options.dns ?? {}, options.nameservers, options.clusterDns).servers);
     } catch (err) {
-      logger.warn({ err }, "the host's resolvers and forwarding were not checked");
+      logger.warn({ err }, "cannot check the host's resolvers and forwarding settings");
     }
   };
   let cancelHostCheck = clock.setTimer(hostCheckMs, checkHost);

@@ -47,7 +47,7 @@ const retryMs = 300;
 const maxRetryMs = 5_000;
 const settleMs = 100;
 const conflictMessage =
-  'another CNI plugin is configured, but encrypted pod traffic needs the built-in pod network, which stays. Remove the plugin, or set network.encryption to "none"';
+  'another CNI plugin is configured or podNetwork is false, but encrypted pod traffic needs the built-in pod network, which stays in use. Remove the plugin and leave podNetwork on, or set network.encryption to "none"';
 
 export interface PodNetworkOptions {
   readonly nodeName: string;

@@ -133,7 +133,11 @@ export class Routers {
     const router = `${address} (AS ${asn})`;
     if (isUp) {
       logger.info({ router }, 'BGP session established');
-      onEvent('Normal', 'RouterConnected', `addresses of load balancers are announced to ${router}`);
+      onEvent(
+        'Normal',
+        'RouterConnected',
+        `BGP session established with ${router}, for announcing load balancer addresses`,
+      );
     } else {
       logger.warn({ router, problem }, 'no BGP session with the router, will retry');
       onEvent('Warning', 'RouterNotConnected', `no BGP session with ${router}: ${problem}`);

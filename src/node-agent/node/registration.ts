@@ -17,7 +17,7 @@ export function parseTaints(texts: readonly string[] = []): Taint[] {
       ? (validQualifiedName(key) ?? validLabelValue(value))
       : `expected KEY[=VALUE]:EFFECT, with one of the effects ${EFFECTS.join(', ')}`;
     if (problem) throw new Error(`taint "${text}": ${problem}`);
-    if (seen.has(`${key}:${effect}`)) throw new Error(`taint "${text}": another one has the same key and effect`);
+    if (seen.has(`${key}:${effect}`)) throw new Error(`taint "${text}": another taint has the same key and effect`);
     seen.add(`${key}:${effect}`);
     return { key, ...(value !== '' && { value }), effect };
   });

@@ -38,7 +38,7 @@ export class ContainerStops {
       const target = { runtime, containerId: id, container, podIp: this.#pod.ips[0] ?? '' };
       await stopContainer({ target, graceMs, clock, onHookFailure });
     } catch (error) {
-      logger.warn({ err: error, pod: this.#pod.name, container: name }, 'container not stopped');
+      logger.warn({ err: error, pod: this.#pod.name, container: name }, 'cannot stop the container, will retry');
       // Waits before the retry; otherwise the loop would spin while the runtime is down.
       await new Promise<void>((resolve) => void clock.setTimer(retryDelayMs(1), resolve));
     }

@@ -138,8 +138,8 @@ export class PodImages {
       this.#present(container, there);
       if (earlier) {
         const since = new Date(earlier.atMs).toISOString();
-        const why = earlier.reason ?? `The registry of "${image}" does not answer`;
-        const message = `${why}: "${image}" is used as it was at ${since}, ${earlier.digest}, from this cluster`;
+        const why = earlier.reason ?? `The registry of "${image}" is unavailable`;
+        const message = `${why}: using this cluster's copy of "${image}", as resolved at ${since} (${earlier.digest})`;
         this.#owner.event('Warning', 'RegistryUnavailable', message, container.name);
       }
       this.#owner.event(

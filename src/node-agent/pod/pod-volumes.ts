@@ -82,7 +82,7 @@ export class PodVolumes {
       await this.#write();
       this.#refreshFailures = 0;
     } catch (error) {
-      logger.debug({ err: error, pod: this.#pod.name }, 'volumes not refreshed');
+      logger.debug({ err: error, pod: this.#pod.name }, "cannot refresh the content of the pod's volumes");
       // No retry is needed: `objectsChanged` is called when the object reappears.
       if (error instanceof MissingObjectError) return;
       this.#refreshFailures++;

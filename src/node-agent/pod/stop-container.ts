@@ -42,7 +42,7 @@ function sleep(clock: Clock, delayMs: number): Promise<void> {
 function withLimit(clock: Clock, limitMs: number, work: Promise<{ ok: boolean; message: string }>) {
   return new Promise<{ ok: boolean; message: string }>((resolve) => {
     const cancel = clock.setTimer(limitMs, () =>
-      resolve({ ok: false, message: 'preStop hook did not end in the grace period' }),
+      resolve({ ok: false, message: 'the preStop hook did not finish within the grace period' }),
     );
     void work.then((result) => {
       cancel();

@@ -264,7 +264,7 @@ export class PodWorker {
       return undefined;
     }
     const deadlineMs = this.#context.clock.nowMs() + LEASE_GRACE_MS;
-    const message = 'No master confirms that this node may use volumes that move when it is lost';
+    const message = "No master has renewed this node's lease on the pod's volumes, which may fail over to another node";
     this.#leaseEnding ??= { kind: 'no-lease', message, deadlineMs };
     return this.#leaseEnding;
   }

@@ -32,7 +32,7 @@ export function createNodeApi(ask: AskMasters): NodeApi {
   const { method } = ResourceService;
   const answer = async <T>(response: Promise<{ readonly object?: ResourceObject | undefined }>): Promise<T> => {
     const { object } = await response;
-    if (object?.content.case !== 'json') throw new Error('a master answered without an object');
+    if (object?.content.case !== 'json') throw new Error("the master's response contains no object");
     return JSON.parse(Buffer.from(object.content.value).toString());
   };
   return {

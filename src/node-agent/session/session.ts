@@ -481,7 +481,7 @@ export class Session {
 
   #welcome(welcome: Welcome, address: string): void {
     const { logger, wanted } = this.#options;
-    logger.info({ master: welcome.master || address, full: welcome.full }, 'session with a master');
+    logger.info({ master: welcome.master || address, full: welcome.full }, 'session established with a master');
     this.#answered(this.#welcomePatience);
     this.#isWelcome = true;
     this.#address = address;

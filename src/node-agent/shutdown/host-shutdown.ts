@@ -58,11 +58,11 @@ export async function stopPodsOnHostShutdown(options: HostShutdownOptions): Prom
       nodeAddress,
       maxGraceMs,
       onWaiting: (pods, leftMs) => logger.info({ pods, leftMs: Math.round(leftMs) }, 'waiting for pods to exit'),
-      onProblem: (pod, reason) => logger.warn({ pod, reason }, 'pod not stopped gracefully'),
+      onProblem: (pod, reason) => logger.warn({ pod, reason }, 'a problem occurred while stopping the pod'),
     });
     logger.info({ count }, 'pods stopped');
   } catch (err) {
-    logger.error({ err }, 'pods not stopped: the shutdown will kill them');
+    logger.error({ err }, 'cannot stop the pods; the shutdown will kill those that still run');
   } finally {
     runtime.close();
   }

@@ -31,7 +31,7 @@ export async function unmountVolumes(roots: readonly string[], logger: Pick<Logg
     const left = (await list()).flat();
     if (left.length > 0) logger.warn({ mounts: left }, 'volumes are still mounted at the shutdown of the host');
   } catch (err) {
-    logger.warn({ err }, 'volumes were not unmounted at the shutdown of the host');
+    logger.warn({ err }, 'cannot unmount the volumes at the shutdown of the host');
   }
 }
 

@@ -150,7 +150,7 @@ export class ManifestFolder {
       return { ...pod, metadata: { ...pod.metadata, annotations: { ...pod.metadata.annotations, ...seen } } };
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      this.#problem(`static pod of "${path}" cannot be loaded: ${reason}`);
+      this.#problem(`cannot load the static pod manifest "${path}": ${reason}`);
       return undefined;
     }
   }

@@ -20,7 +20,8 @@ const POD_TYPE = 'io.k8s.api.core.v1.Pod';
 export function podOfManifest(text: string, file: string, nodeName: string): WantedPod {
   const { value } = parseYaml(text);
   const { apiVersion, kind } = (value ?? {}) as Pod;
-  if (apiVersion !== 'v1' || kind !== 'Pod') throw new Error('not a manifest of a pod: apiVersion v1, kind Pod');
+  if (apiVersion !== 'v1' || kind !== 'Pod')
+    throw new Error('the file is not a pod manifest: it needs apiVersion v1 and kind Pod');
   const pod = decodeBySchema(builtInSchemas(), POD_TYPE, value).value as Pod;
   const { metadata, spec } = pod;
   if (!metadata?.name) throw new Error('the pod has no name: set metadata.name');

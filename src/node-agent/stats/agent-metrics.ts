@@ -12,17 +12,17 @@ const startBuckets = [
 
 const runtimeOperations = metrics.counter({
   name: 'kubelet_runtime_operations_total',
-  help: 'Calls of the container runtime.',
+  help: 'Calls to the container runtime.',
   labels: ['operation_type'],
 });
 const runtimeErrors = metrics.counter({
   name: 'kubelet_runtime_operations_errors_total',
-  help: 'Calls of the container runtime that failed.',
+  help: 'Calls to the container runtime that failed.',
   labels: ['operation_type'],
 });
 const runtimeDurations = metrics.histogram({
   name: 'kubelet_runtime_operations_duration_seconds',
-  help: 'Time of calls of the container runtime.',
+  help: 'Duration of calls to the container runtime.',
   labels: ['operation_type'],
   buckets: secondsBuckets,
 });
@@ -55,7 +55,7 @@ export const relists = metrics
 export const relistIntervals = metrics
   .histogram({
     name: 'kubelet_pleg_relist_interval_seconds',
-    help: 'Time from one listing to the next.',
+    help: 'Time from one listing of the runtime to the next.',
     buckets: [...secondsBuckets, 15, 30, 60],
   })
   .with();

@@ -71,7 +71,11 @@ export function cadvisorMetrics(
       help,
       limited.map(({ labels, usage }) => [labels, read(usage)] as const),
     );
-  periods('container_cpu_cfs_periods_total', 'Elapsed periods of a CPU limit.', (usage) => usage.cpuPeriods);
+  periods(
+    'container_cpu_cfs_periods_total',
+    'Number of elapsed enforcement periods of the CPU limit.',
+    (usage) => usage.cpuPeriods,
+  );
   periods(
     'container_cpu_cfs_throttled_periods_total',
     'Number of throttled periods.',
@@ -93,7 +97,7 @@ export function cadvisorMetrics(
   text.metric(
     'container_processes',
     'gauge',
-    'Processes and threads.',
+    'Number of processes and threads.',
     rows.map(({ labels, usage }) => [labels, usage.processes] as const),
   );
 

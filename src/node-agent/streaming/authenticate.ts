@@ -62,5 +62,8 @@ function checkCertificate(name: string, organizations: readonly string[], route:
     const wanted = route();
     if (wanted.kind === 'content' || wanted.kind === 'addresses' || wanted.kind === 'volumeImage') return wanted;
   }
-  throw new ApiError('Forbidden', `user "${name}" may not use the node's API: only masters may`);
+  throw new ApiError(
+    'Forbidden',
+    `user "${name}" may not use the node's API for this request: the client certificate must belong to a master or to the group system:masters`,
+  );
 }

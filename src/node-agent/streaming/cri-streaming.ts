@@ -92,7 +92,7 @@ function upgrade(url: string, headers: Record<string, string>): Promise<Upgraded
         ),
       );
     });
-    call.on('timeout', () => call.destroy(new Error(`no answer within ${connectTimeoutMs} ms`)));
+    call.on('timeout', () => call.destroy(new Error(`no response within ${connectTimeoutMs} ms`)));
     call.on('error', (error) => {
       reject(
         new ApiError(

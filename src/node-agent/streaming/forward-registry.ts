@@ -42,7 +42,7 @@ export class RegistryForwarder {
     } catch (error) {
       incoming.resume();
       const { message } = error as Error;
-      const told = new RegistryError('UNAVAILABLE', `no master answers for the registry: ${message}`);
+      const told = new RegistryError('UNAVAILABLE', `cannot forward the registry request to a master: ${message}`);
       if (response.headersSent) response.destroy();
       else response.writeHead(told.status, { 'content-type': 'application/json' }).end(told.toBody());
     }

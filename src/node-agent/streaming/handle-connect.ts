@@ -27,7 +27,7 @@ export async function handleConnect(
   const outgoing = connect({ host, port, noDelay: true, keepAlive: true, allowHalfOpen: true });
   await new Promise<void>((resolve, reject) => {
     const timer = setTimeout(
-      () => outgoing.destroy(new Error(`no answer in ${connectTimeoutMs} ms`)),
+      () => outgoing.destroy(new Error(`no response within ${connectTimeoutMs} ms`)),
       connectTimeoutMs,
     );
     const fail = (error: Error) => {

@@ -46,7 +46,7 @@ export async function handleDriverCall(
 }
 
 function driverOf(findDriver: ((name: string) => Pick<Driver, 'call'>) | undefined, name: string) {
-  if (!findDriver) throw new ApiError('ServiceUnavailable', 'this node has no drivers');
+  if (!findDriver) throw new ApiError('ServiceUnavailable', 'this node does not support CSI drivers');
   try {
     return findDriver(name);
   } catch (error) {

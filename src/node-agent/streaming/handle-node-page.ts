@@ -31,7 +31,7 @@ export async function handleNodePage(
     if (problem === undefined) return text('ok');
     throw new ApiError('InternalError', `healthz check failed: ${problem}`);
   }
-  if (!pages) throw new ApiError('NotFound', 'this node serves only /healthz');
+  if (!pages) throw new ApiError('NotFound', 'this node serves no pod list, statistics, metrics or configuration');
   switch (page) {
     case 'pods':
     case 'runningpods':

@@ -34,7 +34,7 @@ export function parseLogOptions(query: URLSearchParams, nowMs: number): LogOptio
   const sinceSeconds = integer('sinceSeconds', 1);
   const sinceTime = query.get('sinceTime') || undefined;
   if (sinceTime !== undefined && Number.isNaN(Date.parse(sinceTime))) {
-    throw new ApiError('BadRequest', `query parameter sinceTime: "${sinceTime}" is not a time in RFC 3339`);
+    throw new ApiError('BadRequest', `query parameter sinceTime: "${sinceTime}" is not an RFC 3339 timestamp`);
   }
   if (sinceTime !== undefined && sinceSeconds !== undefined) {
     causes.push({

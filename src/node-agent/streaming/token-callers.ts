@@ -54,7 +54,11 @@ export class TokenCallers {
 
   /** @throws ApiError `Forbidden`, or `ServiceUnavailable` when no master is reachable */
   async authorize(user: UserInfo, access: NodeAccess | undefined): Promise<void> {
-    if (!access) throw new ApiError('Forbidden', `user "${user.username}" may not do this on a node: only masters may`);
+    if (!access)
+      throw new ApiError(
+        'Forbidden',
+        `user "${user.username}" may not make this request to a node: no bearer token grants access to it`,
+      );
     for (const subresource of access.subresources) {
       if (await this.#mayDo(user, access.verb, subresource)) return;
     }
@@ -110,12 +114,9 @@ export class TokenCallers {
       return await this.#turns.run(() => this.#ask(resource, review));
     } catch (cause) {
       const reason = (cause as Error).message;
-      throw new ApiError(
-        'ServiceUnavailable',
-        `no master is available to authorize the request: ${reason}`,
-        undefined,
-        { cause },
-      );
+      throw new ApiError('ServiceUnavailable', `cannot authorize the request through a master: ${reason}`, undefined, {
+        cause,
+      });
     }
   }
 }

@@ -57,7 +57,7 @@ export class VolumeJobs {
     this.#backups
       .run(() => this.#hooks.finishInterrupted())
       .catch(({ message }: Error) =>
-        logger.error({ reason: withoutHookOutput(message) }, 'hook of an interrupted volume backup failed'),
+        logger.error({ reason: withoutHookOutput(message) }, 'a post hook of an interrupted volume backup failed'),
       );
   }
 
@@ -65,7 +65,10 @@ export class VolumeJobs {
   async answerJob(id: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
     if (request.method !== 'POST') throw new ApiError('MethodNotAllowed', 'volume jobs are sent with POST');
     if (!(Number(request.headers['content-length']) <= maxRequestBytes))
-      throw new ApiError('RequestEntityTooLarge', `a volume job needs a Content-Length of at most ${maxRequestBytes}`);
+      throw new ApiError(
+        'RequestEntityTooLarge',
+        `a volume job needs a Content-Length of at most ${maxRequestBytes} bytes`,
+      );
     const left = new AbortController();
     response.once('close', () => left.abort());
     // The parser's message is dropped, because it would quote the credentials.
@@ -120,7 +123,7 @@ export class VolumeJobs {
       case 'pull':
         return this.#copies.run(() => pullImage(job, disks, certificates, control), control.signal);
       default:
-        throw new Error('this agent does not know that kind of volume job: upgrade it');
+        throw new Error('this agent does not support that kind of volume job: upgrade the agent');
     }
   }
 }

@@ -78,7 +78,8 @@ export async function restore(job: JobRequests['restore'], context: ResticJobCon
   await context.disks.add(volumeRecord(job), async (image) => {
     const stored = chooseBackup(await readBackups(resticOptions(job.repository, context), context), job);
     if (stored.isBlock !== job.isBlock) throw new Error('the backup and the claim differ in volumeMode');
-    if (job.isBlock && stored.bytes > job.bytes) throw new Error(`the backup needs ${stored.bytes} bytes`);
+    if (job.isBlock && stored.bytes > job.bytes)
+      throw new Error(`the backup needs a volume of at least ${stored.bytes} bytes`);
     await restoreImage(stored, job, image, context);
   });
   return {};
@@ -149,7 +150,7 @@ export async function restoreImage(stored: StoredVolume, target: Target, image: 
         cause,
       });
     if (!faults.isDamaged) throw cause;
-    const advice = 'an older backup may be whole, and "restore --allow-damaged" restores the files that can be read';
+    const advice = 'an older backup may be intact, and "restore --allow-damaged" restores the files that can be read';
     throw new Error(`some data of the backup cannot be read; ${advice}: ${(cause as Error).message}`, { cause });
   } finally {
     clearInterval(telling);

@@ -12,7 +12,7 @@ const ANSWER_WITHIN_MS = 10_000;
 export async function expectAnswer(folder: string, withinMs = ANSWER_WITHIN_MS): Promise<void> {
   await runWithin(withinMs, 'stat', ['--file-system', '--format=%T', folder]).catch((error) => {
     if (!(error instanceof TimeoutError)) throw error;
-    const problem = `the volume has not answered within ${withinMs / 1000} s: does its server run, and does this node reach it?`;
+    const problem = `the volume has not responded within ${withinMs / 1000} s: check that its server is running and reachable from this node`;
     throw new Error(problem, { cause: error });
   });
 }

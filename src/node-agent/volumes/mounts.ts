@@ -42,7 +42,7 @@ export function createMounter(): Mounter {
       // `--` ends the options, because a pod chooses the source of an NFS volume, which must not be read as an option.
       await runWithin(MOUNT_TIMEOUT_MS, 'mount', [...how, ...more, '--', source, target]).catch((error) => {
         if (!(error instanceof TimeoutError)) throw error;
-        const problem = `"${source}" could not be mounted within ${MOUNT_TIMEOUT_MS / 1000} s: does its server answer?`;
+        const problem = `"${source}" could not be mounted within ${MOUNT_TIMEOUT_MS / 1000} s: check that its server responds`;
         throw new Error(problem, { cause: error });
       });
     },

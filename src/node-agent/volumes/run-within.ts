@@ -16,7 +16,7 @@ export function runWithin(timeoutMs: number, command: string, args: readonly str
       child.stdout.destroy();
       child.stderr.destroy();
       child.unref();
-      reject(new TimeoutError(`"${command}" has not ended within ${timeoutMs / 1000} s`));
+      reject(new TimeoutError(`"${command}" did not finish within ${timeoutMs / 1000} s`));
     }, timeoutMs);
     child.on('error', (error) => {
       clearTimeout(timer);
@@ -28,7 +28,7 @@ export function runWithin(timeoutMs: number, command: string, args: readonly str
       const words = problems()
         .trim()
         .replace(/\s*\n\s*/g, ' ');
-      reject(new Error(words || `"${command}" ended with ${signal ?? code}`));
+      reject(new Error(words || `"${command}" exited with ${signal ?? code}`));
     });
   });
 }

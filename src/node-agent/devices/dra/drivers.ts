@@ -71,7 +71,7 @@ export class Drivers {
   get(name: string): Driver {
     const driver = this.find(name);
     if (driver) return driver;
-    throw new Error(`DRA driver ${name} is not registered: check that it runs on this node`);
+    throw new Error(`DRA driver ${name} is not registered or has disconnected: check that it runs on this node`);
   }
 
   stop(): void {

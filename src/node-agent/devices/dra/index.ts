@@ -60,7 +60,11 @@ export class DynamicResources {
       this.drivers.restore(drivers);
     });
     const { problem } = this.#checkpoint;
-    if (problem) this.#options.logger.error({ err: problem }, 'DRA drivers are disabled');
+    if (problem)
+      this.#options.logger.error(
+        { err: problem },
+        'DRA drivers are disabled, because their checkpoint file cannot be read',
+      );
   }
 
   stop(): void {
@@ -118,7 +122,9 @@ export class DynamicResources {
     this.#options.onChange();
     // Only logs a failed write, so that a full disk does not block the pod's deletion. The stale entry is harmless,
     // because the next agent process releases it again.
-    await this.#checkpoint.save().catch((err) => this.#options.logger.warn({ err }, 'device checkpoint not written'));
+    await this.#checkpoint
+      .save()
+      .catch((err) => this.#options.logger.warn({ err }, 'cannot write the device checkpoint'));
   }
 
   used(pod: WantedPod, container: Container): UsedClaim[] {

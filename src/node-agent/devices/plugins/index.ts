@@ -65,7 +65,11 @@ export class DevicePlugins {
       for (const [uid, assignments] of Object.entries(pods)) this.#pods.set(uid, [...assignments]);
     });
     const { problem } = this.#checkpoint;
-    if (problem) this.#options.logger.error({ err: problem }, 'device plugins are disabled');
+    if (problem)
+      this.#options.logger.error(
+        { err: problem },
+        'device plugins are disabled, because their checkpoint file cannot be read',
+      );
   }
 
   stop(): void {
@@ -128,7 +132,9 @@ export class DevicePlugins {
     this.#options.onChange();
     // Only logs a failed write, so that a full disk does not block the pod's deletion. The stale entry is harmless,
     // because the next agent process releases it again.
-    await this.#checkpoint.save().catch((err) => this.#options.logger.warn({ err }, 'device checkpoint not written'));
+    await this.#checkpoint
+      .save()
+      .catch((err) => this.#options.logger.warn({ err }, 'cannot write the device checkpoint'));
   }
 
   assignments({ metadata }: WantedPod, { name }: Container): Assignment[] {

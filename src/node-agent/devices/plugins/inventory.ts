@@ -55,7 +55,7 @@ export class Inventory {
   connected(resource: string): { plugin: Plugin; devices: DeviceList } {
     const { plugin, devices, isConnected } = this.#entries.get(resource) ?? {};
     if (plugin && devices && isConnected) return { plugin, devices };
-    throw new Error('its device plugin is not registered: check that the plugin runs on this node');
+    throw new Error('its device plugin is not registered or has disconnected: check that the plugin runs on this node');
   }
 
   /**

@@ -16,7 +16,7 @@ export function registrationServer(plugins: DevicePlugins, folder: string, logge
       logger.info({ resource, endpoint }, 'device plugin registered');
       return {};
     } catch (error) {
-      logger.warn({ err: error, resource, endpoint }, 'device plugin not registered');
+      logger.warn({ err: error, resource, endpoint }, 'cannot register the device plugin');
       throw new GrpcError(grpcStatus.unknown, (error as Error).message);
     }
   });

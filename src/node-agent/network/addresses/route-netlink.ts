@@ -60,9 +60,10 @@ function createNetlink(): RouteNetlink | undefined {
     const message = Buffer.concat([header, body]);
     send(descriptor, message, BigInt(message.length), 0);
     const length = Number(recv(descriptor, buffer, BigInt(maxAnswerBytes), withoutWaiting));
-    if (length < headerBytes) throw new Error(`no response from rtnetlink to message ${type}`);
+    if (length < headerBytes) throw new Error(`no response from rtnetlink to a message of type ${type}`);
     const code = buffer.readUInt16LE(4) === messages.error ? buffer.readInt32LE(headerBytes) : 0;
-    if (code !== 0 && !allowed.has(code)) throw new Error(`rtnetlink refuses message ${type} with error ${-code}`);
+    if (code !== 0 && !allowed.has(code))
+      throw new Error(`rtnetlink rejected a message of type ${type} with errno ${-code}`);
     return Buffer.from(buffer.subarray(headerBytes, length));
   };
 

@@ -350,7 +350,7 @@ class CriRuntime implements Runtime {
       await call();
     } catch (error) {
       if (!(await removeEmptyCniResults(sandboxId))) throw error;
-      this.#logger.warn({ sandboxId }, 'removed CNI results that a power cut left empty');
+      this.#logger.warn({ sandboxId }, "removed the sandbox's empty cached CNI results, which a power cut can leave");
       await call();
     }
   }
@@ -367,7 +367,7 @@ class CriRuntime implements Runtime {
         this.#isSyncQueued = false;
         await syncFileSystem((await this.imageFileSystem()).path);
       })
-      .catch((err) => this.#logger.warn({ err }, 'pulled images were not synced to disk'));
+      .catch((err) => this.#logger.warn({ err }, 'cannot sync the pulled images to disk'));
   }
 
   /** If a task that CRI does not know blocks the removal, kills the task and retries once. */

@@ -37,7 +37,7 @@ export function createImageMounts(socket: string): MountImage {
       };
       const { mounts } = await snapshots.unary(Snapshots.method.view, { ...view, parent }, limit()).catch((cause) => {
         if (grpcCode(cause) !== grpc.status.NOT_FOUND) throw cause;
-        throw new Error(`image "${image}" was loaded and is not unpacked: run a container of it first`, { cause });
+        throw new Error(`image "${image}" is on this node but not unpacked: run a container from it first`, { cause });
       });
       try {
         for (const mount of mounts) {

@@ -23,7 +23,8 @@ export function parseLogQuery(params: URLSearchParams): LogQuery | undefined {
   if (names.length === 0) throw invalid('query', 'must name a service or a file');
   const file = names.find((name) => name.includes('/'));
   if (file !== undefined) {
-    if (names.length > 1 || filters.length > 0) throw invalid('query', 'a file must be the only parameter');
+    if (names.length > 1 || filters.length > 0)
+      throw invalid('query', 'a query for a file cannot have other names or options');
     return { file };
   }
   if (names.length > MAX_SERVICES) throw invalid('query', `must name at most ${MAX_SERVICES} services`);

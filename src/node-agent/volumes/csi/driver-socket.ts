@@ -62,8 +62,8 @@ function withReadableMessage(error: unknown, method: string, timeoutMs: number):
   if (!(error instanceof RpcError)) return error;
   const options = { cause: error };
   if (error.code === grpc.status.DEADLINE_EXCEEDED)
-    return new RpcError(error.code, `the driver has not answered ${method} within ${timeoutMs / 1000} s`, options);
+    return new RpcError(error.code, `the driver has not responded to ${method} within ${timeoutMs / 1000} s`, options);
   if (error.code === grpc.status.UNAVAILABLE && /connect|connection|ECONN|ENOENT/i.test(error.details))
-    return new RpcError(error.code, 'the driver does not answer on its socket: does it run?', options);
+    return new RpcError(error.code, "cannot connect to the driver's socket: check that the driver is running", options);
   return error;
 }

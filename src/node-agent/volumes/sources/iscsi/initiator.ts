@@ -121,15 +121,15 @@ function explain(error: unknown, { target, portal }: Login): Error {
   const what = `iSCSI target "${target}" at ${portal}`;
   if (code === 'ENOENT')
     return new Error('this node has no iscsiadm: install open-iscsi (on Fedora and RHEL, iscsi-initiator-utils)');
-  if (killed) return new Error(`${what} has not answered within ${COMMAND_TIMEOUT_MS / 1000} s`);
+  if (killed) return new Error(`${what} has not responded within ${COMMAND_TIMEOUT_MS / 1000} s`);
   const reason = reasons.get(code as number);
   if (reason) return new Error(`${what}: ${reason}`);
   const words = stderr.trim().replace(/\s*\n\s*/g, ' ');
-  return new Error(`${what}: ${words || `iscsiadm ended with ${code}`}`);
+  return new Error(`${what}: ${words || `iscsiadm exited with ${code}`}`);
 }
 
-const noAnswer = 'it does not answer. Does it run, and does a firewall let this node reach it?';
-const noDaemon = 'iscsid does not run on this node. Start it: systemctl enable --now iscsid';
+const noAnswer = 'it does not respond. Check that it is running, and that no firewall blocks this node';
+const noDaemon = 'iscsid is not running on this node. Start it: systemctl enable --now iscsid';
 const reasons: ReadonlyMap<number, string> = new Map([
   [4, noAnswer],
   [5, noAnswer],

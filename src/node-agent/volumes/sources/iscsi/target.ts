@@ -68,7 +68,8 @@ function credentialsIn(secret: Texts): Texts {
     const value = secret[key]?.replace(/\r?\n$/, '');
     if (!value && !MUTUAL.includes(key))
       throw new Error(`chapAuthSession needs a secret (secretRef) with the key "${key}"`);
-    if (value && /\p{Cc}/u.test(value)) throw new Error(`"${key}" of the volume's secret has more than one line`);
+    if (value && /\p{Cc}/u.test(value))
+      throw new Error(`"${key}" of the volume's secret has more than one line, or contains a control character`);
     if (value) found[key] = value;
   }
   return found;
