@@ -16,7 +16,7 @@ export function sessionEvents({ dir }: Cluster, agents: readonly string[], since
   const events: SessionEvent[] = [];
   for (const agent of agents) {
     for (const line of readFileSync(`${dir}/logs/${agent}.log`, 'utf8').split('\n')) {
-      const kind = line.includes('"session with a master"')
+      const kind = line.includes('"session established with a master"')
         ? 'began'
         : line.includes('"session lost"')
           ? 'lost'

@@ -33,7 +33,7 @@ export class Checkpoint<T extends object> {
   async load(restore: (state: T) => void): Promise<void> {
     try {
       const { format, ...state } = JSON.parse(await readFile(this.#file, 'utf8'));
-      if (format !== FORMAT) throw new Error(`unknown format ${format}`);
+      if (format !== FORMAT) throw new Error(`its format number is ${format ?? 'missing'}, but must be ${FORMAT}`);
       restore(state);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return;

@@ -37,9 +37,11 @@ interface ConfigFile {
 
 /** @throws Error that names what is wrong */
 export function parseProviderConfig(text: string): CredentialProvider[] {
-  const { kind, apiVersion = '', providers = [] } = (parseYaml(text).value ?? {}) as ConfigFile;
+  const { kind = '', apiVersion = '', providers = [] } = (parseYaml(text).value ?? {}) as ConfigFile;
   if (kind !== KIND || !CONFIG_VERSIONS.includes(apiVersion)) {
-    throw new Error(`has kind "${kind}" and apiVersion "${apiVersion}", must be ${KIND} of ${CONFIG_VERSIONS[0]}`);
+    throw new Error(
+      `it has kind "${kind}" and apiVersion "${apiVersion}", but must be ${KIND} of ${CONFIG_VERSIONS[0]}`,
+    );
   }
   if (providers.length === 0) throw new Error('it lists no providers');
   return providers.map((provider, i) => {

@@ -68,6 +68,7 @@ it('returns no credentials if the provider fails, is missing or prints an invali
 });
 
 it('names the invalid field of a configuration', () => {
+  expect(() => parseProviderConfig('providers: []')).toThrow('it has kind "" and apiVersion ""');
   expect(() => parseProviderConfig('kind: Pod')).toThrow('must be CredentialProviderConfig');
   expect(() => parseProviderConfig(config.replace('name: login', 'name: ../login'))).toThrow('providers[0].name');
   expect(() => parseProviderConfig(config.replace('1m', 'soon'))).toThrow('providers[0].defaultCacheDuration');

@@ -94,7 +94,7 @@ describe('routing decisions', () => {
     ['10.1.0.1', [], 'no pod has that address'],
     ['10.96.0.1', [], '10.1.0.3:3100'],
     ['10.96.0.2', [], machines],
-    ['10.96.0.3', [], 'no Service has an endpoint'],
+    ['10.96.0.3', [], 'no usable endpoint for that port'],
     ['10.96.0.4', [], '10.1.0.3:3100'],
     ['10.1.0.3', [denyIngress], policies],
     ['10.96.0.1', [denyIngress], policies],

@@ -145,7 +145,7 @@ export class DnsService {
         await allowEarlyListening(address);
         await this.#server.listen(address, port);
         this.#listening.add(address);
-        logger.info({ address }, 'DNS answers');
+        logger.info({ address }, 'serving cluster DNS');
       }
       this.#renewLater(await takeDnsAddresses(addresses));
     } catch (error) {

@@ -111,7 +111,7 @@ export class NetworkFeed {
     // A stream that is still being opened is fresh already.
     if (!this.#end || !this.#isBegun) return;
     this.#failures = 0;
-    this.#end('asked anew');
+    this.#end('reopened to get the current state from a master');
   }
 
   async stop(): Promise<void> {

@@ -46,9 +46,9 @@ export function ipBatch(lines: readonly string[], options: { force?: boolean } =
       said = (said + chunk).slice(0, maxLineBytes);
     });
     child.once('error', reject);
-    child.once('close', (code) => {
+    child.once('close', (code, signal) => {
       if (code === 0 || options.force) resolve();
-      else reject(new Error(`ip -batch: ${said.trim() || `exit code ${code}`}`));
+      else reject(new Error(`ip -batch: ${said.trim() || `exited with ${signal ?? code}`}`));
     });
     child.stdin.on('error', () => child.stdin.destroy());
     child.stdin.end(`${lines.join('\n')}\n`);

@@ -40,7 +40,7 @@ describe('podOfManifest', () => {
   });
 
   it.each([
-    ['no pod', 'apiVersion: v1\nkind: ConfigMap', 'not a manifest of a pod'],
+    ['no pod', 'apiVersion: v1\nkind: ConfigMap', 'not a pod manifest'],
     ['no YAML', 'a: [', 'yaml:'],
     ['a wrong type', manifest('  hostNetwork: 3'), 'cannot unmarshal number'],
     ['an invalid pod', manifest('  restartPolicy: Sometimes'), 'spec.restartPolicy'],

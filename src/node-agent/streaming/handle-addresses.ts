@@ -23,6 +23,6 @@ async function claimsIn(request: IncomingMessage): Promise<Claim[]> {
   try {
     return parseClaims((await bodyOf(request, maxClaimsBytes)).toString());
   } catch (cause) {
-    throw new ApiError('BadRequest', `not understood: ${(cause as Error).message}`, undefined, { cause });
+    throw new ApiError('BadRequest', `invalid address claims: ${(cause as Error).message}`, undefined, { cause });
   }
 }

@@ -31,7 +31,7 @@ export async function handleRemovedLogs(
   }
   const pod = pods.find((one) => one.id === id);
   if (!pod || container === undefined || !pod.containers.includes(container))
-    throw new ApiError('NotFound', `this node has no log of container "${container}" of the pod "${id}" any more`);
+    throw new ApiError('NotFound', `this node has no log of container "${container ?? ''}" of the removed pod "${id}"`);
   const options = parseLogOptions(query, Date.now());
   const gone = new AbortController();
   response.once('close', () => gone.abort());

@@ -272,7 +272,7 @@ describe('callers with a token', () => {
   test('get a 503 when no master can review the token', async () =>
     expect(await ask('/metrics', 'no-master')).toEqual({
       code: 503,
-      message: 'no master is available to authorize the request: connection refused',
+      message: 'cannot authorize the request through a master: connection refused',
     }));
 });
 

@@ -11,6 +11,8 @@
  *
  *   POST /restart?onlyIfOutdated=true           restarts the agent as the installed version; pods keep running
  *   POST /csi/DRIVER/SERVICE/METHOD             a call to a CSI driver
+ *   POST /logEvents/audit, /logEvents/event     the masters' records for the log pipelines
+ *   GET /removedLogs, /removedLogs/ID/CONTAINER the logs of removed pods
  *   GET /content/DIGEST                         an image blob, for other nodes
  *   POST /addresses                             claims on load balancer addresses, between nodes
  *   POST /volumeJobs/ID, GET /volumeImage/ID    volume backups and moves (`../volume-jobs`)

@@ -12,7 +12,7 @@ it('times out on a file system that does not respond', async () => {
     await writeFile(join(folder, 'stat'), '#!/bin/sh\nexec sleep 1000\n', { mode: 0o755 });
     process.env.PATH = `${folder}:${PATH}`;
     await expect(expectAnswer(folder, 500)).rejects.toThrow(
-      'the volume has not answered within 0.5 s: does its server',
+      'the volume has not responded within 0.5 s: check that its server',
     );
   } finally {
     process.env.PATH = PATH;

@@ -5,7 +5,7 @@ import { runWithin, TimeoutError } from './run-within.ts';
 it('returns the output of a command, and fails with its error output', async () => {
   expect(await runWithin(60_000, 'echo', ['text'])).toBe('text\n');
   await expect(runWithin(60_000, 'sh', ['-c', 'printf "no\\n  way\\n" >&2; exit 3'])).rejects.toThrow(/^no way$/);
-  await expect(runWithin(60_000, 'sh', ['-c', 'exit 3'])).rejects.toThrow('"sh" ended with 3');
+  await expect(runWithin(60_000, 'sh', ['-c', 'exit 3'])).rejects.toThrow('"sh" exited with 3');
   await expect(runWithin(60_000, 'no-such-command', [])).rejects.toThrow('ENOENT');
 });
 

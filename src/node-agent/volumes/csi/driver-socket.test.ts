@@ -25,12 +25,12 @@ it('returns readable errors for a driver that hangs and for one that has stopped
   const stage = () => socket.call(Node.method.nodeStageVolume, { volumeId: 'vol' }, 500);
   driver.failures.set('nodeStageVolume', 'hangs');
   await expect(stage()).rejects.toThrow(
-    'rpc error: code = DeadlineExceeded desc = the driver has not answered NodeStageVolume within 0.5 s',
+    'rpc error: code = DeadlineExceeded desc = the driver has not responded to NodeStageVolume within 0.5 s',
   );
   driver.stop();
   // The first call may fail differently, while the connection is still closing.
   await stage().catch(() => undefined);
   await expect(stage()).rejects.toThrow(
-    'rpc error: code = Unavailable desc = the driver does not answer on its socket: does it run?',
+    "rpc error: code = Unavailable desc = cannot connect to the driver's socket: check that the driver is running",
   );
 });

@@ -176,8 +176,8 @@ it('authenticates with the CHAP credentials in the Secret', async () => {
 
 it.each([
   ['ENOENT', 'this node has no iscsiadm: install open-iscsi'],
-  [4, `at ${portal}: it does not answer`],
-  [20, 'iscsid does not run on this node. Start it: systemctl'],
+  [4, `at ${portal}: it does not respond`],
+  [20, 'iscsid is not running on this node. Start it: systemctl'],
   [24, "it refuses this node's name or password"],
 ])('explains exit code %s without revealing the password', async (code, message) => {
   machine.refusals.set(portal, code as number);
