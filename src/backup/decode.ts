@@ -1,4 +1,4 @@
-/** Reads a backup and checks everything that can be checked: see format.ts. */
+/** Reads a backup and verifies its lengths and checksums. format.ts describes the layout. */
 import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { crc32, gunzip, zstdDecompress } from 'node:zlib';

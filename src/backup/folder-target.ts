@@ -80,7 +80,7 @@ export class FolderTarget implements BackupTarget {
   }
 }
 
-/** @throws BackupError not-found */
+/** @throws BackupError not-found, unavailable */
 export async function readBackupFile(path: string): Promise<AsyncIterable<Uint8Array>> {
   await stat(path).catch((cause: NodeJS.ErrnoException) => {
     throw new BackupError(

@@ -8,7 +8,8 @@ export interface BackupTarget {
   /** The target's location, for messages. */
   readonly description: string;
   /**
-   * Writes atomically: the name appears only when the content is complete. If `content` throws, nothing is left behind.
+   * Writes atomically: the name appears only when the content is complete. If `content` throws, the partial backup is
+   * removed.
    * @throws BackupError
    */
   write(name: string, content: AsyncIterable<Uint8Array>): Promise<void>;

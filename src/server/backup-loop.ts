@@ -41,7 +41,7 @@ export interface BackupLoopStatus {
   lastName?: string;
   lastAt?: string;
   nextAt?: string;
-  /** The error of the last attempt, if it failed. */
+  /** The error of the last attempt if it failed, or a notice that the newest backup is damaged. */
   problem?: string;
   /** A warning about damaged, foreign or unreadable backups in the destination. */
   warning?: string;

@@ -47,7 +47,7 @@ export interface MasterConfig {
    * 127.0.0.1, or on all addresses if that host is a name.
    */
   readonly listen?: string;
-  /** All masters, this one included. */
+  /** The initial masters, including this one. After bootstrap, Raft holds the current membership. */
   readonly members: readonly MasterMember[];
   readonly tls: {
     readonly caFile: string;
@@ -89,8 +89,8 @@ export interface MasterConfig {
     /** A node becomes NotReady this long after its last heartbeat. Default 10,000. */
     readonly graceMs?: number;
     /**
-     * Pods are evicted from a node that has been NotReady for this long. Default 5 minutes, as in Kubernetes'
-     * tolerations.
+     * Pods with the default tolerations are evicted from a node that has been NotReady for this long. It also caps
+     * other timed tolerations. Default 5 minutes, as in Kubernetes.
      */
     readonly evictionMs?: number;
   };
@@ -156,7 +156,10 @@ export interface BackupConfig {
   readonly keepManual?: boolean;
   /** A backup to a directory fails instead of leaving less free space than this. Default 0. */
   readonly minFreeBytes?: number;
-  /** The time, in RFC 3339 format, before which the first backup is not taken. */
+  /**
+   * The time, in RFC 3339 format, before which the first backup is not taken. It is ignored if it is more than a day
+   * ahead.
+   */
   readonly notBefore?: string;
   /** Default zstd. */
   readonly compression?: Compression;

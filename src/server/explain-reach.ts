@@ -71,7 +71,9 @@ function keyOf(pod: string, namespace: string): Required<ObjectKey> & { namespac
   return second === undefined ? { namespace, name: first } : { namespace: first, name: second };
 }
 
-/** Returns the objects that could be read, and skips those that are missing or forbidden. */
+/**
+ * Returns the objects that could be read, and skips those whose request failed, for example as missing or forbidden.
+ */
 async function present<T>(asked: readonly Promise<T>[]): Promise<T[]> {
   const settled = await Promise.allSettled(asked);
   return settled.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));

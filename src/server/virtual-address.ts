@@ -13,8 +13,8 @@ import { type Handover, takeOverConnections } from './connection-handover.ts';
 const lifeSeconds = 2;
 const renewMs = 500;
 /**
- * The number of renewals after which the address is announced to the neighbors. A packet may be lost, and the old
- * holder may briefly still respond.
+ * The address is announced to the neighbors this many times, once per renewal. A packet may be lost, and the old holder
+ * may briefly still respond.
  */
 const announcedRounds = 5;
 

@@ -26,7 +26,10 @@ export interface S3Options {
   readonly caFile?: string | undefined;
 }
 
-/** The endpoint, region and CA that the options, their credentials file or the environment state, without defaults. */
+/**
+ * Returns the endpoint, region and CA file given by the options, the credentials file or the environment. No defaults
+ * are applied.
+ */
 export function statedS3Options(options: S3Options, env: NodeJS.ProcessEnv = process.env): S3Options {
   const find = finder(options, env);
   return {
@@ -70,7 +73,7 @@ function readNamed(what: string, file: string): Buffer {
   }
 }
 
-/** `NAME=value` lines, or the profile "default" of an AWS credentials file. */
+/** Parses `NAME=value` lines, or the profile "default" of an AWS credentials file. */
 export function parseCredentials(text: string): Record<string, string> {
   const found: Record<string, string> = {};
   let profile = 'default';

@@ -1,4 +1,7 @@
-/** Carries out `backup-plan.ts` on the leader. Everything that a new leader needs is in the objects' statuses. */
+/**
+ * Runs on the leader and executes the plan that `backup-plan.ts` computes. A new leader finds all the state that it
+ * needs in the objects' statuses.
+ */
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { resources, type TypedObject } from '../../api/types.ts';
 import {

@@ -1,4 +1,4 @@
-/** Which backups and trial restores begin now, and when the repository is maintained. Pure. */
+/** Decides which backups and trial restores start now, and when the repository is maintained. Pure. */
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import { skipAnnotation, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
@@ -16,7 +16,10 @@ export type { Maintenance };
  * still empty.
  */
 const firstBackupMs = hourMs;
-/** A backup is stale when the following one is due too, or when it is this late. */
+/**
+ * A claim's backups are stale once the next backup is overdue by this long, or by a whole schedule interval if that is
+ * shorter.
+ */
 const maxLateMs = 12 * hourMs;
 
 export interface BackupWorld {

@@ -19,7 +19,7 @@ import { maintenanceOrder, statusAfterMaintenance } from './maintenance-plan.ts'
 import { isInRepository } from './ownership.ts';
 import { readRepository } from './repository.ts';
 
-/** Long enough for an agent to restart. */
+/** How long a job's node may be unreachable before the job fails. It is long enough for an agent to restart. */
 const unreachableMs = 60_000;
 const callAgainMs = 1_000;
 

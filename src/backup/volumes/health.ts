@@ -34,7 +34,7 @@ export interface VolumeBackupHealth {
   readonly to: string;
   readonly schedule: string;
   readonly claims: number;
-  /** Claims that have at least one backup. */
+  /** The number of claims whose last successful backup is in the current repository. */
   readonly backedUp: number;
   readonly problems: readonly string[];
   /** Informational messages that are not failures. */

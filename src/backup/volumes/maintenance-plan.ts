@@ -175,7 +175,7 @@ function expectedSnapshots(policy: VolumeBackupPolicy, backups: readonly VolumeB
 
 type StatusPatch = { readonly [K in keyof PolicyStatus]?: PolicyStatus[K] | null };
 
-/** Returns a merge patch, in which null and undefined remove a field. */
+/** Returns a merge patch for the policy's status, in which null removes a field. */
 export function statusAfterMaintenance(
   policy: VolumeBackupPolicy,
   node: string,

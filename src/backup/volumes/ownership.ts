@@ -9,7 +9,7 @@
 import type { VolumeBackup, VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import type { Catalog } from './catalog.ts';
 
-/** The result can be a restic tag, which must not contain a comma. */
+/** URL-encodes the cluster ID, because the identity is used in a restic tag, which must not contain a comma. */
 export function identityOf(clusterId: string, epoch: number, restoreId?: string): string {
   return `${encodeURIComponent(clusterId)}#${epoch}${restoreId === undefined ? '' : `/${restoreId}`}`;
 }

@@ -1,4 +1,4 @@
-/** Which volumes move together, and which node gets them. Pure. */
+/** Decides which volumes move together, and to which node. Pure. */
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import { canHoldVolumes, type LocalVolume, localVolumeOf, podsUsing } from './local-volume.ts';
@@ -27,7 +27,7 @@ export interface Fit {
   reserve(volumes: readonly WantedVolume[], node: string): void;
 }
 
-/** Every node that could hold the volumes was refused by the {@link Fit}. */
+/** The {@link Fit} refused the chosen node, or every candidate node. */
 export class NoFitError extends Error {}
 
 const maxNamedRefusals = 5;

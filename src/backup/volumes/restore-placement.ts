@@ -1,4 +1,4 @@
-/** Which node each restored volume goes to. Pure. */
+/** Chooses the node for each restored volume. Pure. */
 import { claimNames } from '../../api/meta/pod-claims.ts';
 import { canHoldVolumes } from './local-volume.ts';
 import { type ClusterVolumes, NoFitError, nodeChooser, type WantedVolume } from './placement.ts';

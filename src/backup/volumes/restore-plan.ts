@@ -135,8 +135,8 @@ export function wasJustEmptied(backup: StoredVolume, stored: readonly StoredVolu
 }
 
 /**
- * Whether the backup's record names a cluster other than `cluster` or an earlier epoch of it. A later epoch counts as
- * foreign, because it is a recovered copy.
+ * Whether the backup's record names a cluster that is neither `cluster` nor an earlier epoch of it. A later epoch
+ * counts as foreign, because it is a recovered copy.
  */
 export function isForeign({ record }: StoredVolume, cluster: string | undefined): boolean {
   return Boolean(record?.cluster && cluster && record.cluster !== cluster && !isEarlierEpoch(record.cluster, cluster));

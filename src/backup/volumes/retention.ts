@@ -1,4 +1,4 @@
-/** Which backups have expired. Pure. */
+/** Decides which backups have expired. Pure. */
 import type { Retention } from '../../api/volume-backups/types.ts';
 import { isFromFuture } from '../../lib/clock.ts';
 import type { Catalog, Orphan, StoredVolume } from './catalog.ts';
@@ -9,7 +9,10 @@ const dayMs = 86_400_000;
 
 type Dated = Pick<StoredVolume, 'id' | 'uid' | 'takenMs'>;
 
-/** In UTC. Weeks begin on Monday, and day 0 was a Thursday. */
+/**
+ * The period by which each retention rule groups backups, in UTC. Weeks begin on Monday, and day 0 of Unix time was a
+ * Thursday.
+ */
 const periods: Readonly<Record<keyof Retention, (backup: Dated) => unknown>> = {
   last: ({ id }) => id,
   daily: ({ takenMs }) => Math.floor(takenMs / dayMs),

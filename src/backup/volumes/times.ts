@@ -3,7 +3,7 @@ import { backoffMs } from '../../client/backoff.ts';
 import { isFromFuture } from '../../lib/clock.ts';
 
 export const hourMs = 3_600_000;
-/** Each attempt at a backup pauses the volume's writers, so retries back off. */
+/** An attempt at a backup can pause the volume's writers, so retries back off. */
 const firstRetryMs = 60_000;
 const lastRetryMs = hourMs;
 

@@ -23,9 +23,7 @@ export interface TransferFacts {
   readonly node: (name: string) => Node | undefined;
 }
 
-/**
- * Returns why the transfer cannot start or must be undone. It is checked before every step until the claim is rebound.
- */
+/** Returns why the transfer cannot start or must be undone. Every step before the Rebinding phase checks this. */
 export function obstacleOf(facts: TransferFacts): string | undefined {
   const { transfer, claim, volume, storageClass } = facts;
   const { spec, status = {} } = transfer;

@@ -12,7 +12,7 @@ import { ModelCluster, ModelRepository, type Outcome, type Truth } from './testi
 const dayMs = 86_400_000;
 const names = ['a', 'b'];
 const faults: Outcome[] = ['failed', 'partial', 'interrupted', 'unverified', 'unverified partial'];
-/** A plan that needs more steps at one instant is looping. */
+/** A plan that needs more steps than this at one instant is looping. */
 const maxStepsAtOnce = 12;
 
 function generator(seed: number) {

@@ -48,7 +48,9 @@ export interface EtcdApiOptions {
   readonly tls?: { readonly caFile: string; readonly certFile: string; readonly keyFile: string } | undefined;
   /** If absent, every client in `etcdClientOrganizations` may call every method. */
   readonly entrance?: EtcdEntrance | undefined;
-  /** If absent, only watches that require a leader end when there is none. */
+  /**
+   * Ends watches when this master becomes stale. If absent, losing the leader ends only the streams that require one.
+   */
   readonly serving?: Serving | undefined;
   readonly userLimits?: EtcdUserLimits | undefined;
   readonly logger: Logger;

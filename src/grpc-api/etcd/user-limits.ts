@@ -1,6 +1,6 @@
 /**
- * Limits the connections, calls and watches of each client certificate on this port, so that one client cannot starve
- * the others.
+ * Limits the connections, calls and watches of each user (the client certificate's common name) on the etcd port, so
+ * that one client cannot starve the others.
  */
 
 export interface EtcdUserLimits {

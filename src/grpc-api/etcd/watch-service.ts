@@ -62,7 +62,7 @@ class WatchStream {
   readonly #watches = new Map<number, OpenWatch>();
   #nextId = 0;
   #full = false;
-  /** A progress request that some watches have not reported for yet. */
+  /** The pending progress request. `missing` holds the IDs of the watches that have not yet reported their progress. */
   #progress: { readonly missing: Set<number>; revision: number } | undefined;
 
   constructor(store: Store, header: HeaderSource, call: Call, perUser: UserCounter) {

@@ -28,7 +28,7 @@ const httpCodes: Readonly<Partial<Record<grpc.status, number>>> = {
 
 interface Peer {
   readonly socket: TLSSocket;
-  /** Undefined if the client certificate does not have exactly one common name. */
+  /** Undefined if the client certificate is missing, is not trusted, or does not have exactly one common name. */
   readonly user: UserInfo | undefined;
 }
 
@@ -101,7 +101,7 @@ export class GrpcEntrance {
   }
 }
 
-/** Undefined for a certificate without exactly one common name. */
+/** Returns undefined if the client certificate is missing, is not trusted, or does not have exactly one common name. */
 export function userOf(socket: TLSSocket): UserInfo | undefined {
   try {
     return certificateUser(peerOf(socket));

@@ -72,8 +72,8 @@ export class StateFollower {
   }
 
   /**
-   * Runs one synchronization pass.
-   * @throws Error, in which case the stored settings keep working as before
+   * Runs one synchronization pass. New settings are stored only if a probe with them succeeds.
+   * @throws Error
    */
   async pass(readState: () => Bucket | undefined): Promise<void> {
     const policy = await orMissing(this.#client.get<VolumeBackupPolicy>(backupResources.policies, policyKey));

@@ -31,8 +31,8 @@ export async function hasRepository(bucket: Bucket): Promise<boolean> {
 }
 
 /**
- * Whether the credentials that nodes get can list or read the state backups. Without `state`, it checks the
- * repository's own prefix. Read-only.
+ * Whether the credentials that nodes get can list or read the state backups. Without `state`, it checks whether they
+ * can list `volumes.to`. Read-only.
  * @throws BackupError if the bucket does not respond
  */
 export async function reachesStateBackups(volumes: Bucket, state: Bucket = volumes): Promise<boolean> {

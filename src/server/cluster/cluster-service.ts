@@ -1,6 +1,6 @@
 /**
- * Implements `trimast.cluster.v1`, for administrators and other masters. Any master serves it, and forwards the
- * leader's decisions through Raft.
+ * Implements `trimast.cluster.v1`, for administrators and other masters. Any master serves it, and forwards membership
+ * changes to the leader through Raft.
  */
 import * as grpc from '@grpc/grpc-js';
 import { identities } from '../../apiserver/types.ts';

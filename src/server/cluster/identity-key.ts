@@ -1,6 +1,6 @@
 /**
  * A master's identity, independent of its addresses and certificates: an Ed25519 key pair that is created at its first
- * start and never replaced automatically.
+ * start and is not rotated.
  */
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';

@@ -20,7 +20,7 @@ const fileName = 'members.json';
 
 export interface MemberDirectory {
   list(): readonly DirectoryMember[];
-  /** All members except this master. */
+  /** All members whose gRPC address is known, except this master. */
   others(): readonly DirectoryMember[];
   /**
    * Calls the listener on changes until the signal aborts. A leader loop must pass its own signal, or the listener

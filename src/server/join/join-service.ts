@@ -52,10 +52,9 @@ export const joinPrefix = '/trimast/';
 const maxMoreAddresses = 8;
 
 export interface JoinServiceOptions {
-  /** `config` needs `signing`: without the CA key, no host can join. */
   /**
    * The content of the configuration file, which is passed to a new master. That master gets the cluster settings
-   * through the replicated state.
+   * through the replicated state. Without `signing` (the CA key), no host can join.
    */
   readonly config: MasterConfig;
   /** Returns the configuration with the cluster settings applied. Defaults to `config`. */

@@ -1,6 +1,6 @@
 /**
  * Sends a master's log records to the agent of a Ready node, which keeps them on disk until every pipeline has sent
- * them. Masters cannot reach in-cluster receivers, and have no disk space to buffer records while a receiver is down.
+ * them. Masters cannot reach in-cluster receivers, and must not fill their disks with records while a receiver is down.
  * The same node is used until it fails.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';

@@ -25,7 +25,7 @@ export async function askStatus(config: MasterConfig, member: AskedMember): Prom
   }
 }
 
-/** Classifies the data that a master holds. One of an earlier version reports too little, and counts as silent. */
+/** Classifies the data that a master holds. A master of an earlier version reports too little, and counts as silent. */
 export function holdingOf(status: HeardStatus | undefined): Holding {
   const { role, epoch, lastIndex, lastTerm, withoutData } = status ?? {};
   if (withoutData) return { type: 'blank', known: withoutData };

@@ -29,7 +29,7 @@ export function compareHashes(replicas: readonly ReplicaMarks[], voters: number)
   const byIndex = new Map<number, Map<string, number[]>>();
   for (const { id, marks } of replicas) {
     for (const { index, revision, hash } of marks) {
-      // Replicas whose state differs may differ in their revision too.
+      // Compares the revision as well as the hash, because diverged replicas may differ in either.
       const text = `${revision} ${hash}`;
       const groups = byIndex.get(index) ?? new Map<string, number[]>();
       groups.set(text, [...(groups.get(text) ?? []), id]);

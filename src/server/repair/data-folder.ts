@@ -129,7 +129,10 @@ export function discardContent(dataDir: string, since: Date, reason?: string): s
   return aside;
 }
 
-/** Deletes all but the newest copies. Call it only when the master has the cluster's state again. */
+/**
+ * Deletes all `corrupt-*` subdirectories except the newest `maxAside`. Call it only when the master has the cluster's
+ * state again.
+ */
 export function pruneSetAside(dataDir: string): void {
   for (const dir of discarded(dataDir).slice(0, -maxAside)) rmSync(dir, { recursive: true });
 }

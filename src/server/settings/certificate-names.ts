@@ -4,7 +4,7 @@ import type { LiveSettings } from './live-settings.ts';
 import { sharedNames } from './overlay.ts';
 
 export interface CertificateNames {
-  /** The master's own hosts. */
+  /** The host names and IP addresses of the master's own ports. */
   readonly own: readonly string[];
   readonly shared: readonly string[];
   readonly retired: readonly string[];

@@ -1,6 +1,7 @@
 /**
  * Each master keeps a copy of the stored settings in files, for the commands that must work while it is stopped, such
- * as `backup restore`. A running master reads the replicated record, never this copy.
+ * as `backup restore`. A running master reads the settings from the replicated record. Of these files, it uses only the
+ * S3 credentials and CAs.
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { readConfigObject } from '../../lib/config/read-config.ts';

@@ -11,7 +11,7 @@ export const settingsFileEndings = ['settings.json', 's3-credentials', 's3-ca.cr
 
 /**
  * Returns the paths of a master's copies of the stored settings. They are beside its identity key, so they survive the
- * loss of its data disk.
+ * loss of the data disk if that key is kept on another disk.
  */
 export function settingsFiles({
   name,

@@ -107,7 +107,7 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
   };
 }
 
-/** Returns no loop if no virtual IP is configured. */
+/** Returns the loop that holds the virtual IP, or an empty list if none is configured. */
 function virtualAddress(
   { config, self, clusterLogger: logger }: MasterContext,
   { server }: Https,
