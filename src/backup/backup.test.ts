@@ -49,7 +49,7 @@ describe('format', () => {
     });
   }
 
-  test('detects any flipped bit, truncation and an appended byte', async () => {
+  test('detects a flipped bit in any byte, truncation and an appended byte', async () => {
     const file = await bytesOf(encodeBackup(manifest(), pieces(...chunks)));
     const isRefused = async (bytes: Buffer) =>
       verifyBackup('file', pieces(bytes)).then(

@@ -47,7 +47,7 @@ test('without a pod the whole volume is backed up, and never live, even if it is
   expect(backupInputOf(dumped, []).source).toMatchObject({ consistency: undefined, directory: undefined });
 });
 
-test("only a policy without limitPause allows a longer pause, the status notes it, and a claim's max-pause forbids it", () => {
+test('a longer pause is allowed only if the policy has no limitPause and the claim no max-pause, and the health report notes it', () => {
   const released = { spec: { to: '/backups', schedule: '24h', keep: { last: 7 } } };
   const strict = { spec: { ...released.spec, limitPause: true } };
   const limited = claimWith({ [sourceAnnotations.maxPause]: '2s' });

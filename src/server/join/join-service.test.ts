@@ -269,7 +269,7 @@ describe('a master', () => {
   });
 });
 
-test('a port counts as reachable only if the joining host itself responds on it', async () => {
+test('the reachability check reports a port on which the joining host does not respond, and refuses to probe port 22', async () => {
   const token = await tokenFor('worker');
   const ports = [10250];
   const reach = (greeting: string) => post('join/reach', { token, address: '127.0.0.1', ports, greeting });
