@@ -25,9 +25,15 @@ export async function openBackup(name: string, source: AsyncIterable<Uint8Array>
   if (!start.equals(magic)) throw new BackupError('damaged', `${name} is not a Trimast backup`);
   const manifest = (await readHead(input, name, 'manifest')) as Manifest;
   if (manifest.format !== 1)
-    throw new BackupError('invalid', `${name} has format ${manifest.format}; this program knows 1`);
+    throw new BackupError(
+      'invalid',
+      `${name} has backup format ${manifest.format}, but this version of Trimast reads only format 1`,
+    );
   if (!(manifest.compression in decompressors))
-    throw new BackupError('invalid', `${name} is compressed with "${manifest.compression}", which is not known here`);
+    throw new BackupError(
+      'invalid',
+      `${name} is compressed with "${manifest.compression}", which this version of Trimast does not support`,
+    );
   return { manifest, chunks: () => readChunks(input, name, manifest.compression) };
 }
 
@@ -76,10 +82,10 @@ async function* readChunks(
   const trailer = (await readHead(input, name, 'trailer')) as Trailer;
   if (trailer.chunks !== chunks || trailer.rawBytes !== rawBytes || trailer.storedBytes !== storedBytes)
     throw damaged(
-      `${chunks} chunks with ${rawBytes} bytes, but its trailer says ${trailer.chunks} with ${trailer.rawBytes}`,
+      `read ${chunks} chunks with ${rawBytes} bytes (${storedBytes} stored), but the trailer says ${trailer.chunks} with ${trailer.rawBytes} (${trailer.storedBytes} stored)`,
     );
   if (hash.digest('hex') !== trailer.sha256) throw damaged('the SHA-256 over all chunks does not match the trailer');
-  if (!(await input.atEnd())) throw damaged('bytes follow its trailer');
+  if (!(await input.atEnd())) throw damaged('there is extra data after the trailer');
   return trailer;
 }
 

@@ -48,7 +48,10 @@ export function addResourceService(
   const writerOf = (call: Call): ApiClient => {
     const headers = call.metadata.toJSON();
     if (headerSwitch('force', headers.force?.toString()))
-      throw new ApiError('BadRequest', 'force: ResourceService takes it in PatchRequest, not as a header');
+      throw new ApiError(
+        'BadRequest',
+        'force: set this field in PatchRequest, because ResourceService does not accept it as a header',
+      );
     if (asksForDryRun(headers))
       throw new ApiError('BadRequest', 'dry-run: not supported by ResourceService; use the typed services or REST');
     return clientOf(call);

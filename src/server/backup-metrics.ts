@@ -18,7 +18,7 @@ export function addBackupMetrics(
       },
       signal,
     );
-  gauge('last_success_timestamp_seconds', 'When the newest scheduled state backup was taken.', () =>
+  gauge('last_success_timestamp_seconds', 'When the newest state backup that counts for the schedule was taken.', () =>
     state.lastAt === undefined ? undefined : Date.parse(state.lastAt) / 1000,
   );
   gauge('failed', 'Whether the last attempt at a state backup failed.', () => Number(state.problem !== undefined));

@@ -266,7 +266,7 @@ export const masterFields = {
         min: 0,
         max: largest,
         default: '300000',
-        meaning: 'Pods are evicted from a node that has been NotReady this long.',
+        meaning: 'Pods with the default tolerations are evicted from a node that has been NotReady this long.',
       },
     } satisfies FieldsOf<NonNullable<MasterConfig['nodeLifecycle']>>,
   },

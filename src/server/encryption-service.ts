@@ -32,7 +32,7 @@ export function addEncryptionService(
       }),
     recordKeysExport: (call, callback) =>
       answer(call, callback, async () => {
-        if (!encryption.recordExport) throw new Error('this master does not record exports');
+        if (!encryption.recordExport) throw new Error('this master does not record key exports');
         await encryption.recordExport(call.request.wrappingKeyIds);
         return {};
       }),

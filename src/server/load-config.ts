@@ -38,7 +38,7 @@ export function resolveMasterConfig(config: MasterConfig, folder: string, file: 
   for (const field of ['name', 'clusterId', 'dataDir', 'serviceAccountKeyFile'] as const) {
     if (typeof config[field] !== 'string' || config[field] === '') fail(field, 'must be a text that is not empty');
   }
-  if (!Array.isArray(config.members) || config.members.length === 0) fail('members', 'must list every master');
+  if (!Array.isArray(config.members) || config.members.length === 0) fail('members', 'must list at least this master');
   for (const field of ['found', 'join'] as const)
     if (config[field] !== undefined && typeof config[field] !== 'boolean') fail(field, 'must be true or false');
   if (config.found && config.join)
@@ -83,7 +83,7 @@ export function resolveMasterConfig(config: MasterConfig, folder: string, file: 
     fail('network.virtualAddress', `is "${virtualAddress}", which is not an IP address`);
   const path = (value: string) => resolve(folder, value);
   const epoch = config.epoch ?? 1;
-  if (!Number.isSafeInteger(epoch) || epoch < 1) fail('epoch', 'must be a whole number from 1 on');
+  if (!Number.isSafeInteger(epoch) || epoch < 1) fail('epoch', 'must be a whole number of at least 1');
   const lifelinePort = config.lifelinePort ?? 0;
   if (!Number.isSafeInteger(lifelinePort) || lifelinePort < 0 || lifelinePort > 65_535)
     fail('lifelinePort', `is ${JSON.stringify(lifelinePort)}, but must be a port: a whole number up to 65535`);
@@ -154,7 +154,7 @@ function checkBackup(
     fail('backup', (error as Error).message);
   }
   if (backup.keep !== undefined && !(Number.isSafeInteger(backup.keep) && backup.keep > 0))
-    fail('backup.keep', 'must be a whole number from 1 on');
+    fail('backup.keep', 'must be a whole number of at least 1');
   if (backup.notBefore !== undefined && Number.isNaN(Date.parse(backup.notBefore)))
     fail('backup.notBefore', 'must be a time such as 2030-01-31T12:00:00Z');
   return resolved;
@@ -166,7 +166,7 @@ function checkMember(
   ids: Set<number>,
   fail: (field: string, problem: string) => never,
 ): void {
-  if (!Number.isSafeInteger(member.id) || member.id < 1) fail(`${where}.id`, 'must be a whole number from 1 on');
+  if (!Number.isSafeInteger(member.id) || member.id < 1) fail(`${where}.id`, 'must be a whole number of at least 1');
   if (ids.has(member.id)) fail(`${where}.id`, `${member.id} is taken by another member`);
   ids.add(member.id);
   const addresses = ['apiAddress', 'grpcAddress', 'raftAddress'] as const;

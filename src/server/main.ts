@@ -97,7 +97,11 @@ export async function runMaster(config: MasterConfig, checkNextStart: () => void
 function closeData({ dataDir }: MasterConfig, logger: Logger): void {
   process.umask(0o077);
   closeFolder(dataDir);
-  for (const problem of closeTree(dataDir)) logger.warn({ problem }, 'other users of this machine can read data');
+  for (const problem of closeTree(dataDir))
+    logger.warn(
+      { problem },
+      'cannot restrict access to the data directory: other users of this machine may be able to read it',
+    );
 }
 
 /** Returns undefined if the master was stopped during startup, or is a copy that must not serve. */

@@ -84,7 +84,7 @@ export async function startMaster(
     onNextEpoch: options.onNextEpoch,
     onEpochBegun: options.onEpochBegun,
     onRebuilding: (name, reason) =>
-      api.warnOf(name, 'Rebuilding', `${name} gave up its data and is rebuilt: ${reason}`),
+      api.warnOf(name, 'Rebuilding', `${name} has lost or discarded its data and is being rebuilt: ${reason}`),
   });
   parts.add(certificates, members);
   const encryption = await startEncryption(context, consensus, members);

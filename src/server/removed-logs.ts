@@ -60,11 +60,11 @@ export async function answerRemovedLogs(options: RemovedLogsOptions, exchange: E
     return exchange.sendJson(200, { items });
   }
   const [endpoint] = (await nodesOf(options)).filter(({ nodeName }) => nodeName === node);
-  if (!endpoint) throw new ApiError('NotFound', `there is no node "${node}"`);
+  if (!endpoint) throw new ApiError('NotFound', `there is no node "${node}", or it has not reported an address`);
   const known = await podsOn(options, endpoint);
   // The caller was authorized for a namespace or one pod, so the ID must be checked against those.
   if (!known.some((pod) => pod.id === id && isAskedFor(pod)))
-    throw new ApiError('NotFound', `node "${node}" has no log of that pod any more`);
+    throw new ApiError('NotFound', `node "${node}" has no log of that pod`);
   const path = `/removedLogs/${encodeURIComponent(id ?? '')}/${encodeURIComponent(container ?? '')}?${query}`;
   const answer = await options.agents.get(endpoint, { method: 'GET', path, headers: {} });
   const response = exchange.response as ServerResponse;

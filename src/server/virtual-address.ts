@@ -69,7 +69,10 @@ export async function holdVirtualAddress(options: VirtualAddressOptions): Promis
   const length = isIPv6(address) ? 128 : 32;
   // If this fails, the address expires anyway.
   await ip('address', 'del', `${address}/${length}`, 'dev', dev).catch((error: unknown) =>
-    logger.debug({ address, err: error }, 'the virtual address was gone already'),
+    logger.debug(
+      { address, err: error },
+      'could not remove the virtual address; it has expired or will expire shortly',
+    ),
   );
 }
 

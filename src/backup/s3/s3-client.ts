@@ -129,14 +129,14 @@ export class S3Client {
    */
   async putParts(key: string, parts: AsyncIterable<Uint8Array>): Promise<void> {
     const uploadId = text((await this.#ask({ method: 'POST', key, query: { uploads: '' } })).text, 'UploadId');
-    if (!uploadId) throw new BackupError('unavailable', `S3 did not begin the upload of ${key}`);
+    if (!uploadId) throw new BackupError('unavailable', `S3 returned no upload ID for the multipart upload of ${key}`);
     try {
       const tags: string[] = [];
       let bytes = 0;
       for await (const body of parts) {
         const query = { partNumber: String(tags.length + 1), uploadId };
         const { tag } = await this.#ask({ method: 'PUT', key, query, body, headers: checksum(body) });
-        if (!tag) throw new BackupError('unavailable', `S3 gave part ${tags.length + 1} of ${key} no ETag`);
+        if (!tag) throw new BackupError('unavailable', `S3 returned no ETag for part ${tags.length + 1} of ${key}`);
         tags.push(tag);
         bytes += body.length;
       }

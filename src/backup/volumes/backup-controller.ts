@@ -75,7 +75,7 @@ export async function runBackupController(context: VolumeBackupContext): Promise
   const inBackground = (run: Promise<void>, ended: () => void) =>
     void run
       .catch(async (error: unknown) => {
-        if (!signal.aborted) logger.warn({ error: String(error) }, 'status of a volume backup was not written');
+        if (!signal.aborted) logger.warn({ error: String(error) }, 'cannot record the status of a volume backup job');
         await delay(clock, retryMs, signal);
       })
       .then(() => {

@@ -134,7 +134,8 @@ export async function runMaintenance(
     context.logger.warn({ node, reason: report.problem }, 'node was deleted during volume backup maintenance');
     return patchStatus('policies', policy, { node: null });
   }
-  if (report.problem) context.logger.warn({ reason: report.problem }, 'volume backup repository failed');
+  if (report.problem)
+    context.logger.warn({ reason: report.problem }, 'maintenance of the volume backup repository failed');
   await patchStatus('policies', policy, statusAfterMaintenance(policy, node, order, report, nowText(context)));
 }
 

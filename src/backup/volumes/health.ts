@@ -122,13 +122,13 @@ export function addBackupMetrics(metrics: MetricsRegistry, read: () => BackupObj
     'When the last successful backup of the claim began; 0 if there is none.',
     ({ status }) => (Date.parse(status?.lastSuccessAt ?? '') || 0) / 1000,
   );
-  const heldHelp = 'Claims that are not backed up since the restore of one directory.';
+  const heldHelp = 'Claims whose backups are suspended because a single directory was restored into them.';
   metrics.sampled({ name: 'trimast_volume_backup_held', help: heldHelp, type: 'gauge', labels }, () => {
     const { policy, claims = [] } = read();
     const held = policy && !policy.spec.suspend ? claims.filter(isHeld) : [];
     return held.map(({ metadata }) => [[metadata!.namespace!, metadata!.name!], 1] as const);
   });
-  const help = 'Whether the repository could not be opened or maintained, is damaged, or has another owner.';
+  const help = 'Whether the repository has a problem, such as failed or overdue maintenance, damage, or another owner.';
   metrics.sampled({ name: 'trimast_volume_backup_repository_failed', help, type: 'gauge' }, () => {
     const { policy, backups } = read();
     return policy && !policy.spec.suspend

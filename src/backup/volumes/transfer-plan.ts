@@ -28,8 +28,9 @@ export function obstacleOf(facts: TransferFacts): string | undefined {
   const { transfer, claim, volume, storageClass } = facts;
   const { spec, status = {} } = transfer;
   const hasBegun = status.phase !== undefined;
-  if (transfer.metadata?.deletionTimestamp) return 'it was canceled';
-  if (!claim || (hasBegun && claim.metadata?.uid !== status.claimUid)) return 'the claim does not exist';
+  if (transfer.metadata?.deletionTimestamp) return 'the transfer was canceled';
+  if (!claim || (hasBegun && claim.metadata?.uid !== status.claimUid))
+    return 'the claim does not exist or was replaced';
   if (claim.metadata?.deletionTimestamp) return 'the claim is being deleted';
   if (!claim.spec?.volumeName) return 'the claim names no volume';
   const source = localVolumeOf(claim, volume);

@@ -71,7 +71,10 @@ export function createEtcdServer(options: EtcdApiOptions): LeanServer {
   const screen: ScreenClient = (socket) => entrance?.screen(socket) ?? countConnection(socket, connections);
   if (entrance) for (const [path, method] of methods) methods.set(path, entrance.guard(path, method));
   const onFailure = (path: string, error: unknown) =>
-    logger.error({ err: error, path, leaderId: raft.leadership().leaderId, revision: store.revision }, 'a call failed');
+    logger.error(
+      { err: error, path, leaderId: raft.leadership().leaderId, revision: store.revision },
+      'an etcd API call failed',
+    );
   return new LeanServer({
     methods,
     http: etcdHttp({ methods, onFailure }, store, raft),

@@ -94,7 +94,7 @@ export function maintenanceMethods(
         if (action === AlarmAction.ACTIVATE)
           throw new GrpcError(
             grpcStatus.failedPrecondition,
-            `etcdserver: alarm ${alarm === AlarmType.NOSPACE ? 'NOSPACE' : alarm} cannot be raised by hand: it is active while the quota is exceeded`,
+            `etcdserver: alarm ${alarm === AlarmType.NOSPACE ? 'NOSPACE' : alarm} cannot be raised by hand: the only alarm is NOSPACE, and it is raised and cleared automatically`,
           );
         // The alarm clears itself once space is available, so disarming it has no effect.
         return { header: header.message(), alarms: [] };

@@ -44,5 +44,5 @@ export function refuseProtectedRange(range: KeyRange): void {
 export function protectionMessage(prefix: string): string {
   return prefix === '/registry/'
     ? 'etcdserver: permission denied: keys under /registry/ are Kubernetes objects; change them through the Kubernetes API (kubectl), and keep other keys and ranges outside of this prefix'
-    : `etcdserver: permission denied: keys under ${prefix} are the masters' own; keep other keys and ranges outside of this prefix`;
+    : `etcdserver: permission denied: keys under ${prefix} are reserved for the masters; keep other keys and ranges outside of this prefix`;
 }

@@ -71,7 +71,11 @@ function readCall(reader: ProtoReader): StreamCall {
   if (!transaction) return { number, type: 'invalid', message: 'a call needs one of put, delete, transaction, range' };
   const { compare, success, failure = [] } = transaction;
   if (Math.max(compare.length, success.length, failure.length) > maxTransactionOperations)
-    return { number, type: 'invalid', message: `more than ${maxTransactionOperations} operations in a transaction` };
+    return {
+      number,
+      type: 'invalid',
+      message: `a transaction may have at most ${maxTransactionOperations} comparisons, and as many operations in each branch`,
+    };
   return { number, type: 'write', single: false, transaction };
 }
 

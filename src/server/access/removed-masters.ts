@@ -34,6 +34,9 @@ export async function revokeMaster(
   const name = directory.list().find((member) => member.id === id)?.name;
   if (!name) return;
   await revocations.revoke(identities.masterUserPrefix + name).catch(({ message: reason }: Error) => {
-    logger.error({ master: name, reason }, "the master's certificate was not revoked; if it is removed, rotate the CA");
+    logger.error(
+      { master: name, reason },
+      "cannot revoke the master's certificate; if the master's removal succeeds, rotate the CA",
+    );
   });
 }

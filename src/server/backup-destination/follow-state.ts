@@ -54,7 +54,8 @@ export function destinationLoop(backup: BackupConfig | undefined, clock: Clock, 
         logged = '';
       } catch (error) {
         const reason = (error as Error).message;
-        if (reason !== logged && !signal.aborted) logger.warn({ reason }, 'volume backups keep their S3 settings');
+        if (reason !== logged && !signal.aborted)
+          logger.warn({ reason }, 'cannot synchronize the S3 settings of volume backups with those of state backups');
         logged = reason;
       }
     }

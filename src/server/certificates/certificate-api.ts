@@ -223,7 +223,7 @@ export class CertificateApi {
     if (running.step !== 'trust' && !this.#isKeyLost(running))
       throw new ApiError(
         'Conflict',
-        'the new CA has signed already: let the rotation finish, then replace the CA again',
+        'the rotation is past the step "trust", so it cannot be taken back: let it finish, then replace the CA again',
       );
     const { frontProxy } = this.#options;
     const oldFront = frontProxy?.isHere ? await presentAuthority(frontProxy) : undefined;

@@ -67,7 +67,8 @@ export async function readJson(request: IncomingMessage): Promise<unknown> {
   let bytes = 0;
   for await (const piece of request as AsyncIterable<Buffer>) {
     bytes += piece.length;
-    if (bytes > maxBodyBytes) throw new ApiError('RequestEntityTooLarge', `more than ${maxBodyBytes} bytes`);
+    if (bytes > maxBodyBytes)
+      throw new ApiError('RequestEntityTooLarge', `the request body is larger than ${maxBodyBytes} bytes`);
     pieces.push(piece);
   }
   if (bytes === 0) return {};

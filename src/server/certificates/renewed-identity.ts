@@ -47,7 +47,7 @@ export function renewedIdentity(
     return { ...present, organizations: [identities.loadBalancersGroup] };
   throw new ApiError(
     'Forbidden',
-    `"${commonName}" is a user, and only masters, nodes and load balancers renew: ask an administrator for a new certificate`,
+    `"${commonName}" is a user, and only masters, nodes and load balancers can renew their certificates: ask an administrator for a new certificate`,
   );
 }
 

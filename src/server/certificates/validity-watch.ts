@@ -24,7 +24,7 @@ type Config = Pick<MasterConfig, 'tls' | 'signing' | 'frontProxy' | 'certificate
 export async function watchValidity(config: Config, logger: Logger, signal: AbortSignal): Promise<void> {
   const check = () =>
     reissueInvalid(config, logger).catch((error: unknown) =>
-      logger.warn({ reason: String(error) }, 'could not check the validity of certificates; retrying'),
+      logger.warn({ reason: String(error) }, "could not check or reissue this master's certificates; retrying"),
     );
   const repeat = async () => {
     for (;;) {

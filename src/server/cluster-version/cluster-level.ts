@@ -27,7 +27,7 @@ export class ClusterLevel {
     const { current } = this;
     if (current <= knownLevel) return;
     throw new ConfigError(
-      `the cluster is at level ${current}, and this version of trimast knows ${knownLevel}: install the version that the other masters have`,
+      `the cluster is at level ${current}, but this version of trimast supports feature levels only up to ${knownLevel}: install the version that the other masters have`,
     );
   }
 

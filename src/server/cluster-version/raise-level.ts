@@ -29,11 +29,12 @@ export async function keepRaisingLevel(
       if (common !== undefined && common > level.current && !signal.aborted) {
         await prepare?.(common);
         await level.raise(common, term);
-        logger.info({ level: common }, 'all masters support this level; the cluster level was raised');
+        logger.info({ level: common }, "raised the cluster's feature level, because all masters support the new level");
         continue;
       }
     } catch (error) {
-      if (!signal.aborted) logger.warn({ error: String(error) }, 'could not raise the cluster level; retrying');
+      if (!signal.aborted)
+        logger.warn({ error: String(error) }, "could not raise the cluster's feature level; retrying");
     }
     await new Promise((resolve) => setTimeout(resolve, pauseMs).unref());
     pauseMs = Math.min(longestPauseMs, pauseMs * 2);

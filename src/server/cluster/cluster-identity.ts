@@ -32,7 +32,7 @@ export function explainMismatch(dataDir: string, found: string, wanted: ClusterI
   if (epoch < ours.epoch)
     return (
       `the data in ${dataDir} is of epoch ${epoch}, but the cluster was recovered or restored since and is in epoch ${ours.epoch}: ` +
-      'it must not take part again. Move the directory away and start this master once more: it is rebuilt from the others'
+      'this data must not be used again. Move the directory away and restart this master, which is then rebuilt from the others'
     );
   return `the data in ${dataDir} is of epoch ${epoch}, the configuration says ${ours.epoch}: use the configuration that was written at the recovery`;
 }

@@ -207,7 +207,7 @@ function requireSelf(call: Caller, name: string | undefined): void {
   throw new ClusterCallError(
     grpc.status.PERMISSION_DENIED,
     name === undefined
-      ? `"${commonName}" speaks for a master that is not known: add it with "trimast member add"`
-      : `"${commonName}" cannot speak for ${name}`,
+      ? `"${commonName}" acts for a master that the cluster does not know: add that master with "trimast member add"`
+      : `"${commonName}" may not act for master ${name}`,
   );
 }

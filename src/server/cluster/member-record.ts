@@ -47,11 +47,11 @@ export function refuseAnnouncement(announced: MemberRecord, known: MemberRecord 
   if (known.name !== name) return `member ${id} is ${known.name}, not ${name}`;
   if (known.publicKey !== '' && known.publicKey !== publicKey) {
     return (
-      `${name} has another identity key than before. If its machine was replaced, say so: ` +
+      `${name} has a different identity key than the cluster has stored. If its machine was replaced, run` +
       `"trimast member remove ${name}" and "trimast member add ${name}"`
     );
   }
-  if (sequence <= known.sequence) return `the announcement of ${name} is older than its stored record`;
+  if (sequence <= known.sequence) return `the announcement of ${name} is older than its stored record, or repeats it`;
   return undefined;
 }
 

@@ -99,7 +99,7 @@ export async function fetchSnapshot(client: GrpcClient<typeof ClusterService>): 
         yield data;
       } else if (message?.case === 'end') {
         if (message.value.chunks !== count)
-          throw new Error(`the snapshot has ${count} chunks of ${message.value.chunks}`);
+          throw new Error(`received ${count} chunks of the snapshot, but the master sent ${message.value.chunks}`);
         return;
       } else throw new Error('the snapshot was cut short: try again');
     }

@@ -12,7 +12,7 @@ const masterName = /^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$/;
 /** Returns the problem with a host's name, if any. The name is also used in file names and certificates. */
 export function nameProblem(name: unknown): string | undefined {
   if (typeof name === 'string' && name.length <= 63 && nodeName.test(name) && masterName.test(name)) return undefined;
-  return `"${String(name)}" is not a valid machine name: use at most 63 lower-case letters, digits, "-" and ".", as in --name worker-1`;
+  return `"${String(name)}" is not a valid machine name: use at most 63 lower-case letters, digits, "-" and ".", starting and ending with a letter or digit, as in --name worker-1`;
 }
 
 /**

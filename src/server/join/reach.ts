@@ -25,7 +25,7 @@ export function portProblem(host: string, port: number, greeting: string): Promi
       () =>
         end(
           socket.connecting
-            ? 'no answer: a firewall drops incoming connections'
+            ? 'no response: a firewall probably drops incoming connections'
             : 'another program or host responds there',
         ),
       timeoutMs,
@@ -42,7 +42,7 @@ export function portProblem(host: string, port: number, greeting: string): Promi
 }
 
 const reasons: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'refused: a firewall rejects incoming connections',
+  ECONNREFUSED: 'refused: a firewall probably rejects incoming connections',
   EHOSTUNREACH: 'the machine is unreachable',
   ENETUNREACH: 'there is no route to the machine',
 };

@@ -50,7 +50,10 @@ export class TokenRegistry {
     const all = this.#all();
     const forgotten = all.filter(({ endsMs }) => endsMs + rememberedMs < nowMs);
     if (all.length - forgotten.length >= maxTokens)
-      throw new ApiError('TooManyRequests', `there are ${maxTokens} tokens: revoke some with "trimast token revoke"`);
+      throw new ApiError(
+        'TooManyRequests',
+        `the limit of ${maxTokens} tokens is reached, counting those that expired in the last 7 days: revoke some with "trimast token revoke"`,
+      );
     const token = createJoinToken(role, authority);
     const { id, secret } = token;
     const record = { id, role, secretHash: secretHash(secret), createdMs: nowMs, endsMs: nowMs + lifeMs };
@@ -88,7 +91,8 @@ export class TokenRegistry {
     await this.#store.linearizable();
     const item = this.#store.get(prefix + token.id);
     const record = item && (JSON.parse(Buffer.from(item.value).toString('utf8')) as TokenRecord);
-    if (!record) throw refused('this cluster does not know the token: it was revoked, or is mistyped');
+    if (!record)
+      throw refused('this cluster does not know the token: it was revoked, expired long ago, or is mistyped');
     if (!isSecretOf(token.secret, record.secretHash)) throw refused('the token is mistyped');
     if (record.endsMs <= this.#clock.nowMs())
       throw refused(`the token expired at ${new Date(record.endsMs).toISOString()}`, record.role);

@@ -20,8 +20,10 @@ export function followCertificates({ config, logger }: MasterContext): Certifica
     new ReloadingCertificates(files, (problem) => logger.error({ problem }, 'certificates'));
   const own = reloading(config.tls);
   const front = config.frontProxy && reloading(config.frontProxy);
-  own.onChange(() => logger.info('new connections use a new certificate'));
-  front?.onChange(() => logger.info('requests to aggregated API servers use a new certificate'));
+  own.onChange(() => logger.info("reloaded this master's certificate files; new connections use them"));
+  front?.onChange(() =>
+    logger.info("reloaded the front proxy's certificate files; requests to aggregated API servers use them"),
+  );
   return {
     name: 'certificates',
     own,

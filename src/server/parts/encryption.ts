@@ -57,7 +57,10 @@ export async function startEncryption(
   await encryption.ready();
   const { problem } = encryption;
   if (problem !== undefined)
-    logger.error({ problem }, 'Secrets cannot be read on this master: give it the serviceAccountKeyFile of the others');
+    logger.error(
+      { problem },
+      'Secrets cannot be read on this master: give it the same serviceAccountKeyFile and apiServer.encryption.keyFile as the other masters',
+    );
   return {
     name: 'encryption',
     objects: encryption.store,

@@ -194,5 +194,8 @@ export class SettingsService {
 
 function refuse(problems: readonly string[], advice?: string): void {
   if (problems.length === 0) return;
-  throw new ApiError('BadRequest', `nothing was changed: ${problems.join('; ')}${advice ? `. ${advice}` : ''}`);
+  throw new ApiError(
+    'BadRequest',
+    `the settings were not changed: ${problems.join('; ')}${advice ? `. ${advice}` : ''}`,
+  );
 }

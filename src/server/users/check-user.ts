@@ -15,18 +15,18 @@ const ownUsers: readonly string[] = [identities.administratorUser, 'etcd-client'
 
 export function requestProblem({ name, role, namespaces, groups, lifeMs }: UserRequest): string | undefined {
   if (!matches(userName, name))
-    return `"${name}" is not a valid user name: use at most 64 letters, digits, "@", ".", "_" and "-"`;
+    return `"${name}" is not a valid user name: use at most 64 letters, digits, "@", ".", "_" and "-", starting with a letter or digit`;
   if (ownUsers.includes(name)) return `"${name}" is one of the cluster's own identities: choose another name`;
-  if (!matches(/^[^/]+$/, role)) return 'a role is required, such as view, edit, admin or cluster-admin';
+  if (!matches(/^[^/]+$/, role)) return 'the name of a role is required, such as view, edit, admin or cluster-admin';
   if (!isList(namespaces, maxNamespaces) || !isList(groups, maxGroups))
     return `a user has at most ${maxNamespaces} namespaces and ${maxGroups} groups`;
   const namespace = namespaces.find((one) => !matches(namespaceName, one));
   if (namespace !== undefined) return `"${namespace}" is not a valid namespace name`;
   const group = groups.find((one) => !matches(groupName, one));
   if (group !== undefined)
-    return `"${group}" cannot be a user's group: system: and trimast: are reserved. For full access, use the role cluster-admin`;
+    return `"${group}" cannot be a user's group: use at most 64 letters, digits, "@", ":", ".", "_" and "-", starting with a letter or digit. The prefixes system: and trimast: are reserved. For full access, use the role cluster-admin`;
   if (!(typeof lifeMs === 'number' && lifeMs >= shortestLifeMs && lifeMs <= longestLifeMs))
-    return "a user's certificate lives for at least a minute and at most a year";
+    return "the lifetime of a user's certificate must be at least a minute and at most a year";
   return undefined;
 }
 
@@ -35,14 +35,15 @@ export function requestProblem({ name, role, namespaces, groups, lifeMs }: UserR
  * locked out.
  */
 export function revocationProblem(name: string, caller: string): string | undefined {
-  if (name === '' || name.length > maxRevokedNameLength) return 'this is not the name of a user';
+  if (name === '' || name.length > maxRevokedNameLength)
+    return 'a user name must have 1 to ${maxRevokedNameLength} characters';
   if (name === identities.administratorUser)
     return `${name} is the administrator of every master's kubeconfig. To invalidate its copies, run "trimast certs authority replace"`;
   if (name === caller) return `"${name}" is you: ask another administrator, or use the kubeconfig of a master`;
   if (name.startsWith(identities.masterUserPrefix)) return `"${name}" is a master: use "trimast member remove"`;
   if (name.startsWith(identities.nodeUserPrefix)) return `"${name}" is a node: use "trimast node remove"`;
   if (name.startsWith('system:serviceaccount:'))
-    return `"${name}" is a service account: delete the ServiceAccount to end its tokens`;
+    return `"${name}" is a service account: delete the ServiceAccount to invalidate its tokens`;
   return undefined;
 }
 

@@ -60,7 +60,7 @@ export class Users {
         'BadRequest',
         'the caller did not prove that it has the private key for the requested certificate',
       );
-    if (!signing) throw new ApiError('ServiceUnavailable', 'this master has no CA key: ask another one');
+    if (!signing) throw new ApiError('ServiceUnavailable', 'this master has no CA key: use another master');
     const client = clientFor(caller);
     const grant = { name, role, groups, namespaces: [...new Set(request.namespaces)] };
     await requireGrantable(client, grant);
@@ -68,7 +68,10 @@ export class Users {
     const known = store.get(prefix + name);
     if (known) await this.#replace(caller, decode(known.value), request.force === true);
     else if (store.range({ key: prefix, end: prefixEnd(prefix), countOnly: true }).count >= maxUsers)
-      throw new ApiError('TooManyRequests', `there are ${maxUsers} users, which is the limit: use OIDC for so many`);
+      throw new ApiError(
+        'TooManyRequests',
+        `the limit of ${maxUsers} users, including revoked and expired ones, is reached: use OIDC for more users`,
+      );
 
     const issuedMs = await revocations.nextIssueMs(name);
     const { issueForKey } = await import('../../pki/certificate-authority.ts');
