@@ -64,7 +64,7 @@ test('a new load balancer pool is used at once, also by a Service that was waiti
 test('a change of backup.to is refused if one master cannot use the destination', async () => {
   await machines.get('m3').must('sh', '-c', `mkdir -p ${dirname(backups)} && touch ${backups}`);
   const { stderr } = await attempt('m1', 'config', 'set', `backup.to=${backups}`);
-  expect(stderr).toContain(`nothing was changed: m3: backup.to ${backups} cannot be used`);
+  expect(stderr).toContain(`the settings were not changed: m3: backup.to ${backups} cannot be used`);
   await machines.get('m3').must('rm', backups);
 }, 600_000);
 

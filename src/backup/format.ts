@@ -1,5 +1,5 @@
 /**
- * A backup as one file, so that it can be copied, uploaded and checked by itself. Version 1, numbers little-endian:
+ * A backup as one file, so that it can be copied, uploaded and checked on its own. Version 1, numbers little-endian:
  *
  * ```
  * 8 bytes   "TRIBKUP1"
@@ -9,8 +9,8 @@
  * trailer   u32 length, u32 CRC-32, JSON (see Trailer); nothing follows
  * ```
  *
- * Raw chunks one after the other are the store's snapshot, which has checksums and a hash over the state of its own.
- * Each chunk is compressed by itself, so that a damaged one is named and memory stays bounded.
+ * Concatenated, the raw chunks are the store's snapshot, which has its own checksums and state hash.
+ * Each chunk is compressed separately, so that an error can name the damaged chunk and memory stays bounded.
  */
 export const magic = Buffer.from('TRIBKUP1');
 /** Snapshots come in chunks of 1 MiB, so a length above this limit means corruption. */

@@ -61,7 +61,7 @@ export function resolveS3Settings(options: S3Options, env: NodeJS.ProcessEnv = p
     endpoint: (endpoint ?? `https://s3.${region}.amazonaws.com`).replace(/\/+$/, ''),
     region,
     credentials: { accessKeyId, secretAccessKey, sessionToken: find('AWS_SESSION_TOKEN') },
-    extraCa: caFile === undefined ? undefined : readNamed('S3 authorities', caFile),
+    extraCa: caFile === undefined ? undefined : readNamed('S3 CA certificates', caFile),
   };
 }
 

@@ -9,7 +9,8 @@
  * - A failure record (`trimast-failure`), which proves that the data of an attempt is incomplete.
  * - An owner record (`trimast-owner`). The one with the highest term names the cluster that may write.
  *
- * Versions without records ignore all records, and take all data for backups. They find a claim's by the `uid` tag.
+ * Versions without records ignore all records, and take all data for backups. They find a claim's backups by the
+ * `uid` tag.
  */
 import type { Consistency } from './consistency.ts';
 import { type ResticOptions, runRestic, shortTimeoutMs } from './restic.ts';

@@ -5,7 +5,7 @@
  *       └─────────┴────→ Undoing → Failed
  *
  * Until Rebinding the claim has its old volume, and the new one is invisible. From then on there is no way back. The
- * source of a move is deleted last, and a restore deletes nothing.
+ * source of a move is deleted last, and a restore never deletes the claim's old data.
  */
 import { randomUUID } from 'node:crypto';
 import type { PersistentVolume } from '../../api/generated/types/core-v1.ts';

@@ -331,7 +331,7 @@ test("cleanup after the last rotation keeps the next rotation's key, and a lost 
   );
   expect(keys).toHaveLength(2);
   await registry.saveChange(registry.change, nextStep(registry.change!, Date.now()));
-  await expect(order({ action: 'take-back' })).rejects.toThrow('has signed already');
+  await expect(order({ action: 'take-back' })).rejects.toThrow('cannot be taken back');
   for (const key of keys) rmSync(key);
   await order({ action: 'take-back' });
   await look();

@@ -46,7 +46,7 @@ describe('refuseAnnouncement', () => {
       expect(refuseAnnouncement({ ...record, [field]: 'x:9' }, undefined), field).toContain('not signed');
     expect(refuseAnnouncement({ ...record, id: 3 }, undefined)).toContain('not signed');
     expect(refuseAnnouncement({ ...record, publicKey: 'AAAA' }, undefined)).toContain('not signed');
-    expect(refuseAnnouncement(signRecord(addresses, 6, other), record)).toContain('another identity key');
+    expect(refuseAnnouncement(signRecord(addresses, 6, other), record)).toContain('different identity key');
     expect(refuseAnnouncement(signRecord(addresses, 5, key), record)).toContain('older');
     expect(refuseAnnouncement(signRecord({ ...addresses, name: 'm9' }, 6, key), record)).toContain('is m2, not m9');
   });

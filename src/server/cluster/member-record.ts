@@ -47,7 +47,7 @@ export function refuseAnnouncement(announced: MemberRecord, known: MemberRecord 
   if (known.name !== name) return `member ${id} is ${known.name}, not ${name}`;
   if (known.publicKey !== '' && known.publicKey !== publicKey) {
     return (
-      `${name} has a different identity key than the cluster has stored. If its machine was replaced, run` +
+      `${name} has a different identity key than the cluster has stored. If its machine was replaced, run ` +
       `"trimast member remove ${name}" and "trimast member add ${name}"`
     );
   }

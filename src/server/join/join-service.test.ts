@@ -137,6 +137,11 @@ describe('tokens', () => {
       async () => (await tokenFor('worker')).replace(/(\.[a-z2-7]{8}\.)[a-z2-7]{4}/, '$1aaaa'),
       'mistyped',
     ],
+    [
+      'an unknown master token',
+      async () => (await tokenFor('master')).replace(/\.[a-z2-7]{8}\./, '.aaaaaaaa.'),
+      'trimast token create --master',
+    ],
     ['none', async () => 'K10abc::server:xyz', 'not a valid join token'],
     ['no text', async () => undefined as unknown as string, 'not a valid join token'],
   ])('%s is refused', async (_, make, message) => {

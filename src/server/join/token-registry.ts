@@ -92,8 +92,11 @@ export class TokenRegistry {
     const item = this.#store.get(prefix + token.id);
     const record = item && (JSON.parse(Buffer.from(item.value).toString('utf8')) as TokenRecord);
     if (!record)
-      throw refused('this cluster does not know the token: it was revoked, expired long ago, or is mistyped');
-    if (!isSecretOf(token.secret, record.secretHash)) throw refused('the token is mistyped');
+      throw refused(
+        'this cluster does not know the token: it was revoked, expired long ago, or is mistyped',
+        token.role,
+      );
+    if (!isSecretOf(token.secret, record.secretHash)) throw refused('the token is mistyped', token.role);
     if (record.endsMs <= this.#clock.nowMs())
       throw refused(`the token expired at ${new Date(record.endsMs).toISOString()}`, record.role);
     return record;

@@ -36,7 +36,7 @@ export function requestProblem({ name, role, namespaces, groups, lifeMs }: UserR
  */
 export function revocationProblem(name: string, caller: string): string | undefined {
   if (name === '' || name.length > maxRevokedNameLength)
-    return 'a user name must have 1 to ${maxRevokedNameLength} characters';
+    return `a user name must have 1 to ${maxRevokedNameLength} characters`;
   if (name === identities.administratorUser)
     return `${name} is the administrator of every master's kubeconfig. To invalidate its copies, run "trimast certs authority replace"`;
   if (name === caller) return `"${name}" is you: ask another administrator, or use the kubeconfig of a master`;
