@@ -127,7 +127,10 @@ const deployment = (replicas: number, image: string): Deployment => ({
     template: { metadata: { labels: { app: 'web' } }, spec: { containers: [{ name: 'main', image }] } },
   },
 });
-/** `since` is the resourceVersion of the test's last change, which a stale cache may not show yet. */
+/**
+ * Returns a check for a completed rollout. `since` is the resourceVersion of the test's last change, which a stale
+ * cache may not show yet.
+ */
 const isRolledOut =
   (replicas: number, since = '0') =>
   () => {

@@ -127,8 +127,8 @@ interface Environment {
 }
 
 /**
- * Each controller's service account in a stock cluster, where it differs from `NAME-controller`. The controller writes
- * under this name.
+ * Each controller's service account in a stock cluster, where it differs from `NAME-controller`. The controller makes
+ * its requests as this account.
  */
 const accounts: Readonly<Record<string, string>> = {
   'node-ipam': 'node-controller',
@@ -249,7 +249,10 @@ function withDrivers({ callDriver }: ControllerOptions, create: (call: CallDrive
 
 export const controllerNames: readonly string[] = Object.keys(controllers);
 
-/** Controllers whose work a stock cluster does in the API server or in CSI sidecars, not in kube-controller-manager. */
+/**
+ * Controllers whose work is not part of kube-controller-manager. A stock cluster does most of it in the API server or
+ * in CSI sidecars.
+ */
 const ofOthers = new Set([
   'event-ttl',
   'custom-resource-definitions',

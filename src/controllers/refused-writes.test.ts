@@ -134,8 +134,8 @@ test.each<[string, (write: Write) => boolean]>([
     [...writtenAtMs].filter(([, { length }]) => holds(length)).map(([name, { length }]) => `${name}: ${length}`);
 
   await pass(10);
-  // Every controller must attempt a write, so add objects for a new one to unfinished-work.yaml. The volume expander
-  // only records events.
+  // Every controller must attempt a write, so a new controller needs objects in unfinished-work.yaml. The volume
+  // expander only records events.
   if (what === 'all writes') expect.soft(controllersWith((writes) => writes === 0)).toEqual(['volume-expander: 0']);
   for (const times of writtenAtMs.values()) times.length = 0;
   await pass(5);

@@ -32,15 +32,15 @@ export interface Unplaced {
 }
 
 /**
- * The decision needs the extenders' verdict on these nodes, or on these preemption candidates. The pod is in no queue
- * meanwhile.
+ * The outcome for a pod whose decision needs the extenders' verdict on these nodes, or on these preemption candidates.
+ * The pod is in no queue meanwhile.
  */
 export type Question = {
   readonly pod: PodInfo;
   readonly nodeName?: undefined;
   readonly victims?: undefined;
   readonly message?: undefined;
-  /** The pod that the extenders must judge: `pod` itself, or another member of its group. */
+  /** The pod to send to the extenders: `pod` itself, or another member of its group. */
   readonly about: PodInfo;
 } & (
   | { readonly nodes: readonly NodeInfo[]; readonly ways?: undefined }

@@ -35,7 +35,10 @@ export interface PodExplanation {
   readonly nodes: readonly ExplainedNode[];
 }
 
-/** A bound pod is evaluated as if it were pending. `rules` creates the cluster's scheduler profiles. */
+/**
+ * Explains where the pod fits. A bound pod is evaluated as if it were pending. `rules` creates the cluster's scheduler
+ * profiles.
+ */
 export function explainPod(
   pod: Pod,
   { nodes, pods, namespaces, services = [], storage, devices }: ExplainedCluster,

@@ -1,6 +1,6 @@
 /**
- * Gang scheduling, for pods with the labels `pod-group.scheduling.sigs.k8s.io/name` and `…/min-available`. No member is
- * placed until at least that many fit.
+ * Gang scheduling, for pods with the labels `pod-group.scheduling.sigs.k8s.io/name` and `…/min-available`. No member of
+ * a group is placed until at least `min-available` members fit.
  */
 import { type PodMatcher, selectedPods } from './cluster/matcher.ts';
 import { definePlugin } from './framework/plugin.ts';

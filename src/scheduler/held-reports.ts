@@ -26,7 +26,10 @@ export class HeldReports {
     this.#lull = new Debounce({ clock, quietMs: lookAgainMs, mostMs: longestHoldMs, isBusy: isPressed, onLull });
   }
 
-  /** Replaces any report held for the pod. `tell` must never reject. */
+  /**
+   * Sends the report now if the scheduler is idle and holds no reports. Otherwise holds it, replacing any earlier one
+   * for the pod. `tell` must never reject.
+   */
   add(key: string, tell: () => Promise<void>): void {
     if (this.#held.size === 0 && !this.#isBusy()) {
       void tell();

@@ -90,8 +90,8 @@ export class KnownCluster {
       },
     });
     this.extenders = rules[0]?.extenders ?? new Extenders([]);
-    // Give a pending pod its own shape if extenders judge it or it uses a DeviceClass. In the second case the pod may
-    // own a claim from an earlier attempt.
+    // Give a pending pod a shape that it shares with no other pod if extenders filter or score its nodes, or if it uses
+    // a DeviceClass. In the second case the pod may own a claim from an earlier attempt.
     this.#reader = new PodReader(
       (shape) => this.extenders.judgesNodesFor(shape) || usesDeviceClass(shape, this.#devices),
     );

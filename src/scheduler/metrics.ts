@@ -69,7 +69,7 @@ export class SchedulerMetrics {
   readonly #arrivedMs = new Map<string, number>();
   readonly #decidedFromMs = new WeakMap<object, number>();
 
-  /** Only the leading scheduler exports its queue sizes, because the others hold the same pods. */
+  /** Exports the queue sizes. Only the leading scheduler does this, because the others hold the same pods. */
   showQueues(size: () => QueueSize, signal?: AbortSignal): void {
     const pending = { name: 'scheduler_pending_pods', help: 'Pods without a node, by queue.', type: 'gauge' as const };
     metrics.sampled(

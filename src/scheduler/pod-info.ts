@@ -27,7 +27,7 @@ export class PodReader {
     this.#isAlone = isAlone;
   }
 
-  /** `earlier` is a bound pod's previous shape. Pass it only if {@link keepsSpec} returns true. */
+  /** Converts a pod. `earlier` is a bound pod's previous shape; pass it only if {@link keepsSpec} returns true. */
   read(pod: Pod, earlier?: PodShape): PodInfo {
     const { metadata, spec, status } = pod;
     const shape = earlier && !this.#isAlone(earlier) ? this.#shapeAfter(pod, earlier) : this.#shapeOf(pod);

@@ -1,8 +1,9 @@
 /**
- * The pending pods, in three parts as in kube-scheduler. Each pod is in exactly one:
+ * The pending pods, in three parts as in kube-scheduler. Except while it is being tried, a queued pod is in exactly
+ * one:
  *
  * - active: to be tried now, in the order of the QueueSort plugin, then by age;
- * - backing off: failed for a transient reason, and waits from 1 s, doubling to 10 s;
+ * - backing off: failed for a transient reason, and waits from 1 s, doubling to 10 s; or waits for its victims;
  * - unschedulable: fits on no node, and is retried after a relevant event or at the latest after
  *   `unschedulableRetryMs`.
  */

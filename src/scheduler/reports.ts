@@ -32,7 +32,7 @@ export class Reports {
     this.#eventsOf(pod).record(pod, 'Normal', 'Scheduled', `Successfully assigned ${namespace}/${name} to ${nodeName}`);
   }
 
-  /** Writes the status only if the message or the nominated node changed. */
+  /** Reports that the pod is unschedulable. An unchanged message and nominated node are not written again. */
   async unschedulable(pod: Pod, message: string, nominatedNodeName = '', reason = 'Unschedulable'): Promise<void> {
     const { conditions, nominatedNodeName: knownNode = '' } = pod.status ?? {};
     const known = conditions?.find((condition) => condition.type === 'PodScheduled');
@@ -74,7 +74,10 @@ export class Reports {
     this.#next.delete(uid);
   }
 
-  /** Deletes a victim and records why. Returns false if it could not be deleted. */
+  /**
+   * Deletes a victim and records why, unless the preemptor is no longer pending. Returns true if the victim was deleted
+   * or was already gone.
+   */
   async preempt(victim: Pod, preemptor: Pod, nodeName: string): Promise<boolean> {
     const condition = {
       type: 'DisruptionTarget',
@@ -117,7 +120,7 @@ export class Reports {
     }
   }
 
-  /** Each profile records events under its own scheduler name. */
+  /** Returns the event recorder of the pod's profile. Each profile records events under its own scheduler name. */
   #eventsOf(pod: Pod): EventRecorder {
     const component = nameOf(pod);
     let events = this.#events.get(component);

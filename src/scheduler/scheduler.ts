@@ -161,7 +161,7 @@ class Scheduler {
     this.#known.extenders.close();
   }
 
-  /** Returns undefined if no pod is ready to be tried. */
+  /** Decides the next pod and acts on the outcome. Returns undefined if no pod is ready to be tried. */
   #decideNext(): Outcome | undefined {
     const startedMs = performance.now();
     const decided = this.#core.next(this.#attempt);
@@ -170,7 +170,7 @@ class Scheduler {
     return decided;
   }
 
-  /** A decision that throws delays only its own pod. */
+  /** Wraps each decision, so that one that throws delays only its own pod. */
   readonly #attempt: Attempt = (pod, decide) => {
     const object = this.#known.pods.get(pod.key);
     if (object && this.#guard.skips(object)) return undefined;

@@ -8,8 +8,8 @@ import type { NodeColumns } from './cluster/node-table.ts';
 export type Labels = Readonly<Record<string, string>>;
 
 /**
- * CPU is in millicores, and everything else in its base unit. CPU and memory are fields because every decision reads
- * them.
+ * Amounts of resources: CPU in millicores, and everything else in its base unit. CPU and memory are fields because
+ * every decision reads them.
  */
 export interface Amounts {
   readonly cpu: number;
@@ -45,7 +45,7 @@ export interface HostPort {
 export interface AffinityTerm {
   readonly matcher: PodMatcher;
   readonly topologyKey: string;
-  /** The weight is 1 for a required term. */
+  /** The term's weight: 1 for a required term, and negative for preferred anti-affinity. */
   readonly weight: number;
 }
 

@@ -20,7 +20,7 @@ export function has(request: CertificateSigningRequest, type: string): boolean {
   return request.status?.conditions?.some((one) => one.type === type) ?? false;
 }
 
-/** `certificate` is the parsed PKCS #10 request. */
+/** Returns the next step for a request. `certificate` is the parsed PKCS #10 request. */
 export function planRequest(request: CertificateSigningRequest, certificate: RequestedCertificate): Step {
   const { signerName, usages = [], username, expirationSeconds } = request.spec;
   if (request.status?.certificate || has(request, 'Denied') || has(request, 'Failed')) return { kind: 'none' };

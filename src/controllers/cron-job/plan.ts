@@ -63,7 +63,7 @@ interface Start {
   readonly events: readonly CronJobEvent[];
 }
 
-/** Of several missed starts, only the latest is run. */
+/** Decides whether a Job is due. If several starts were missed, only the latest one is run. */
 function nextStartOf(
   { spec, metadata }: CronJob,
   active: readonly Job[],

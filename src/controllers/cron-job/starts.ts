@@ -59,7 +59,7 @@ export function nextStart(schedule: Schedule, zone: string, afterMs: number): nu
     const local = new Date(localMs);
     const restOfHour = hourMs - (localMs % hourMs);
     if (!isDay(local)) {
-      // The UTC offset may change during the day, so advance through its last hours one at a time.
+      // Skip this day. The UTC offset may change during the day, so advance through its last hours one at a time.
       const restOfDay = dayMs - (localMs % dayMs);
       atMs += restOfDay > 4 * hourMs ? restOfDay - 3 * hourMs : restOfHour;
     } else if (!hours.values.has(local.getUTCHours())) atMs += restOfHour;

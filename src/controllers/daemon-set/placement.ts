@@ -100,8 +100,8 @@ export function nodeOf({ spec }: Pod): string | undefined {
 }
 
 /**
- * Whether the pod has the current template. A matching generation also counts, because users may delete revisions and
- * so lose their hashes.
+ * Whether the pod has the current template. A matching template generation also counts, because users may delete
+ * ControllerRevisions and with them the hashes.
  */
 export function isUpToDate(daemonSet: DaemonSet, { metadata }: Pod, hash: string): boolean {
   const generation = daemonSet.metadata?.annotations?.[generationAnnotation];

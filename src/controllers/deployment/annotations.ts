@@ -21,7 +21,10 @@ const own = new Set([
 
 type Annotations = Record<string, string>;
 
-/** Returns a bigint, because users may set any 64-bit value. A missing or invalid annotation counts as 0. */
+/**
+ * Returns the ReplicaSet's revision, as a bigint because users may set any 64-bit value. A missing or invalid
+ * annotation counts as 0.
+ */
 export function revisionOf(set: ReplicaSet): bigint {
   const text = set.metadata?.annotations?.[revisionAnnotation] ?? '';
   return /^\d{1,19}$/.test(text) ? BigInt(text) : 0n;
@@ -49,7 +52,10 @@ export function newSetAnnotations(deployment: Deployment, set: ReplicaSet | unde
   return result;
 }
 
-/** Records the Deployment's desired size when a ReplicaSet is scaled. Proportional scaling starts from it. */
+/**
+ * Returns the annotations that record the Deployment's desired and maximum size on a ReplicaSet that is being scaled.
+ * Proportional scaling starts from these values.
+ */
 export function sizeAnnotations(deployment: Deployment): Annotations {
   const replicas = replicasOf(deployment);
   return { [desiredAnnotation]: String(replicas), [maxAnnotation]: String(replicas + boundsOf(deployment).surge) };

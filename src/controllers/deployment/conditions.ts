@@ -20,13 +20,16 @@ export function findCondition(conditions: Conditions, type: string): DeploymentC
   return conditions.find((condition) => condition.type === type);
 }
 
-/** Returns undefined if the Deployment has no deadline, and therefore no Progressing condition. */
+/** Returns the progress deadline, or undefined if the Deployment has none and therefore no Progressing condition. */
 export function progressDeadlineMs(deployment: Deployment): number | undefined {
   const seconds = deployment.spec?.progressDeadlineSeconds;
   return seconds === undefined || seconds === noDeadlineSeconds ? undefined : seconds * 1000;
 }
 
-/** Keeps a condition whose status and reason are unchanged, unless `renew` forces a new update time. */
+/**
+ * Sets a condition. An existing condition with the same status and reason stays as it is, unless `renew` forces a new
+ * update time.
+ */
 export function setCondition(
   conditions: Conditions,
   change: ConditionChange,
@@ -70,7 +73,10 @@ export function setAvailable(
   return setCondition(conditions, change, nowMs);
 }
 
-/** Pausing suspends the progress deadline, and resuming restarts it. */
+/**
+ * Records a pause or a resume in the Progressing condition. Pausing suspends the progress deadline, and resuming
+ * restarts it.
+ */
 export function setPaused(deployment: Deployment, conditions: Conditions, nowMs: number): Conditions {
   if (progressDeadlineMs(deployment) === undefined) return conditions;
   const reason = findCondition(conditions, 'Progressing')?.reason;

@@ -57,7 +57,7 @@ export function deploymentController(context: ControllerContext): Runnable {
     return plan;
   });
 
-  /** Returns true on a name collision: a different ReplicaSet has the new ReplicaSet's name. */
+  /** Carries out an action. Returns true on a name collision: a different ReplicaSet has the new ReplicaSet's name. */
   async function act(deployment: Deployment, action: DeploymentAction): Promise<boolean> {
     const { namespace, name, uid, resourceVersion } = action.replicaSet.metadata!;
     switch (action.type) {
@@ -90,7 +90,7 @@ export function deploymentController(context: ControllerContext): Runnable {
       }
       const present = await client.get<ReplicaSet>(resources.replicaSets, { namespace, name: name! });
       const isOurs = controllerOf(present)?.uid === deployment.metadata?.uid;
-      // An earlier reconcile may have created this ReplicaSet, and the cache does not show it yet.
+      // The name does not collide if an earlier reconcile created this ReplicaSet and the cache does not show it yet.
       return !(isOurs && isSameTemplate(present.spec?.template, set.spec?.template));
     }
   }

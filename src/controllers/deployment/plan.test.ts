@@ -108,7 +108,7 @@ class World {
     return this.sizes();
   }
 
-  /** Sizes by image, oldest image first: `v1:8 v2:5`. */
+  /** Returns the sizes of the ReplicaSets, sorted by image name: `v1:8 v2:5`. */
   sizes(): string {
     const entries = this.sets.map((set) => `${set.spec?.template?.spec?.containers[0]?.image}:${set.spec?.replicas}`);
     return entries.sort().join(' ');

@@ -152,7 +152,8 @@ function sameEntries(a: Record<string, string>, b: Record<string, string>): bool
 }
 
 /**
- * Deletes old ReplicaSets beyond revisionHistoryLimit, oldest revision first, unless they have or may still get pods.
+ * Plans the deletion of old ReplicaSets beyond revisionHistoryLimit, oldest revision first, unless they have or may
+ * still get pods.
  */
 function expired(deployment: Deployment, oldSets: readonly ReplicaSet[]): DeploymentAction[] {
   const alive = oldSets.filter((set) => !isDeleting(set));

@@ -1,8 +1,8 @@
 /**
  * Deletes pods whose devices have a `NoExecute` taint that their claim does not tolerate, or no longer tolerates, and
- * maintains the `EvictionInProgress` condition of DeviceTaintRules. Tolerations count only the time in which eviction
- * was possible. That time is saved on the claim for the next leader. The controller reconciles claims, so a pod without
- * a claim costs a single check.
+ * maintains the `EvictionInProgress` condition of DeviceTaintRules. Only time in which eviction was possible counts
+ * against a toleration. That time is saved on the claim for the next leader. The controller reconciles claims rather
+ * than pods, so pods without a claim cost almost nothing.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, Pod, Taint } from '../../api/generated/types/core-v1.ts';
@@ -275,8 +275,8 @@ class DeviceTaintEviction implements Runnable {
 const uidOf = ({ metadata }: Pod | DeviceTaintRule) => metadata?.uid ?? '';
 
 /**
- * How far a rule's `timeAdded` is before the rule's creation. That time counts against tolerations, because it is an
- * administrator's choice and not time in which the cluster could not evict.
+ * Returns the milliseconds by which a rule's `timeAdded` precedes the rule's creation. That time counts against
+ * tolerations, because it is an administrator's choice and not time in which the cluster could not evict.
  */
 function backdatedMs({ rule, taint }: TaintSource): number {
   return Math.max(0, Date.parse(rule?.metadata?.creationTimestamp ?? '') - Date.parse(taint.timeAdded ?? '')) || 0;

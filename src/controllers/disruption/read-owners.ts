@@ -27,7 +27,7 @@ export interface Owners {
   readonly hasUnwatched: boolean;
 }
 
-/** Makes one read request per controller that is not cached. All pods must be in `namespace`. */
+/** Makes at most one read request per controller that is not cached. All pods must be in `namespace`. */
 export async function readOwners(
   client: ApiClient,
   namespace: string,

@@ -1,6 +1,7 @@
 /**
  * Withdraws the DisruptionTarget condition of a pod that was not deleted after all, for example because the leader
- * changed in between. A Job's failure policy would otherwise excuse a later failure of the pod.
+ * changed between setting the condition and deleting the pod. A Job's pod failure policy could otherwise ignore a later
+ * failure of the pod.
  */
 import type { Pod, PodCondition } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

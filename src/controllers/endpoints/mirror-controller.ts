@@ -22,7 +22,7 @@ export function endpointSliceMirroringController(context: ControllerContext): Ru
   loop.awaits(writer);
 
   return loop.runs(workers, async (endpoints) => {
-    // The garbage collector deletes the slices, which the Endpoints own.
+    // Leave the slices to the garbage collector, which deletes them because the Endpoints own them.
     if (isDeleting(endpoints)) return undefined;
     const key = keyOf(endpoints);
     const present = slices.of(endpoints).filter(({ metadata }) => metadata?.labels?.[managedByLabel] === mirrorManager);

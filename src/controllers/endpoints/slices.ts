@@ -48,7 +48,7 @@ export interface SliceChanges {
   readonly delete: readonly EndpointSlice[];
 }
 
-/** `present` must hold all slices of this owner. */
+/** Returns the slices to create, update and delete. `present` must hold all slices of this owner. */
 export function planSlices(
   present: readonly EndpointSlice[],
   groups: readonly SliceGroup[],
@@ -76,7 +76,7 @@ export function planSlices(
 }
 
 interface Layout {
-  /** Undefined for a slice that must be created. */
+  /** The existing slice, or undefined if one must be created. */
   readonly slice: EndpointSlice | undefined;
   readonly endpoints: Endpoint[];
 }

@@ -1,7 +1,7 @@
 /**
  * Deletes Events an hour after their last occurrence, or sooner if there are too many. Events are numerous and of low
- * value, so the controller sweeps periodically instead of watching. It reads each version once and keeps only its name
- * and time.
+ * value, so the controller sweeps periodically instead of watching. It decodes each version of an Event once and keeps
+ * only its name, resourceVersion and time.
  */
 import type { Event } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
@@ -69,7 +69,7 @@ export function eventTtlController({ client, clock, logger, signal }: Controller
     try {
       await client.delete(resources.events, { namespace, name }, { preconditions: { resourceVersion } });
     } catch (error) {
-      // The Event was deleted or has recurred meanwhile.
+      // Ignore an Event that was deleted or has recurred meanwhile.
       if (!isReason(error, 'NotFound') && !isReason(error, 'Conflict')) throw error;
     }
   }

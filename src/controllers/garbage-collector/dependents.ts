@@ -11,7 +11,10 @@ const pageSize = 1_000;
 
 export interface Dependents {
   readonly found: readonly GraphNode[];
-  /** Whether some dependents were listed from the API server, in which case no cache may report their next change. */
+  /**
+   * Whether some dependents were listed from the API server. If so, it is possible that no cache reports their next
+   * change.
+   */
   readonly hasUncached: boolean;
   /** Resources that may hold further dependents but cannot be read, each with its error. */
   readonly unreadable: readonly string[];

@@ -28,7 +28,7 @@ export type GarbageAction =
   /** Clear `blockOwnerDeletion` on these references, so that the owners stop waiting. */
   | { readonly type: 'unblock-owners'; readonly uids: readonly string[] }
   | { readonly type: 'remove-finalizer'; readonly finalizer: string }
-  /** Queue these dependents, because their owner's foreground deletion waits for them. */
+  /** Queue these dependents, so that they are collected during their owner's foreground deletion. */
   | { readonly type: 'visit-dependents'; readonly dependents: readonly TypedObject[] }
   | { readonly type: 'orphan-dependents'; readonly dependents: readonly TypedObject[] };
 

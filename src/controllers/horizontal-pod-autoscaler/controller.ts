@@ -74,7 +74,10 @@ export class HorizontalPodAutoscalerController implements Runnable {
   #pasts = new Map<string, Past>();
   /** The last reported warnings, by UID. */
   #reported = new Map<string, { readonly warnings: string; readonly atMs: number }>();
-  /** Avoids rewriting a status from which an older API server drops the conditions' `observedGeneration`. */
+  /**
+   * Avoids rewriting an unchanged status when an older API server has dropped the `observedGeneration` of its
+   * conditions.
+   */
   readonly #kept = new KeptStatuses();
   /** Keys of autoscalers that were created or edited since the last evaluation. */
   #edited = new Set<string>();
@@ -150,8 +153,8 @@ export class HorizontalPodAutoscalerController implements Runnable {
   }
 
   /**
-   * Runs `work` and logs its errors, so that one autoscaler's failure does not affect the others. It is retried in the
-   * next period.
+   * Runs `work` and logs its errors, so that one autoscaler's failure does not affect the others. A failed autoscaler
+   * is evaluated again in the next period.
    */
   async #guard<R>(autoscaler: HorizontalPodAutoscaler, work: () => Promise<R>): Promise<R | undefined> {
     const { signal, logger } = this.#context;

@@ -4,7 +4,7 @@ import { metrics } from '../../lib/metrics/registry.ts';
 
 const prefix = 'horizontal_pod_autoscaler_controller_';
 const labels = ['action', 'error'];
-/** From a millisecond to 16 seconds. */
+/** The bucket bounds, which double from a millisecond to about 16 seconds. */
 const buckets = Array.from({ length: 15 }, (_, power) => 0.001 * 2 ** power);
 
 const passes = metrics.counter({
@@ -37,7 +37,7 @@ export interface Outcome {
   /** The change in replicas; negative for a scale-down. */
   readonly by: number;
   readonly error: ErrorLabel;
-  /** A `performance.now()` value. */
+  /** When the evaluation started, as a `performance.now()` value. */
   readonly startedMs: number;
 }
 

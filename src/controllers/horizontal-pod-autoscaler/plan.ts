@@ -14,9 +14,9 @@ export interface AutoscalerView {
   readonly scale: Scale;
   /** The pods that the scale selects, or the reason why they cannot be determined. */
   readonly selection: { readonly pods: readonly Pod[] } | SelectionProblem;
-  /** One reading per metric in the spec. Empty if {@link followsMetrics} is false. */
+  /** One reading per metric in the spec. Empty if {@link followsMetrics} is false or the pods cannot be determined. */
   readonly readings: readonly Reading[];
-  /** Undefined on the first evaluation. */
+  /** The autoscaler's history, or undefined on the first evaluation. */
   readonly past: Past | undefined;
   readonly nowMs: number;
 }

@@ -8,7 +8,7 @@ import type { Sample, Samples } from './readings.ts';
 
 /** For this long after a pod starts, its CPU usage counts only if it has been ready for a whole metric window. */
 const cpuInitializationMs = 5 * 60_000;
-/** An unready pod whose readiness last changed within this time of its start has never been ready. */
+/** An unready pod is assumed never to have been ready if its readiness last changed within this time of its start. */
 const initialReadinessMs = 30_000;
 const maxReplicas = 2 ** 31 - 1;
 
@@ -96,7 +96,10 @@ export function replicasByRatio(
   return countOf(ratio * ready.length);
 }
 
-/** Returns the number of pods at which each handles `share` of the total. */
+/**
+ * Returns the number of pods at which each handles at most `share` of the total, or `running` if the current load is
+ * within the tolerance.
+ */
 export function replicasByShare(total: number, share: number, running: number, tolerance: Tolerance): number {
   return isWithin(tolerance, total / (share * running)) ? running : countOf(total / share);
 }

@@ -1,4 +1,4 @@
-/** Tests on the fake API that, under any faults, each success counts once and parallelism is respected. */
+/** Tests on the fake API that, under random faults, each success counts once and parallelism is respected. */
 import { afterEach, expect, it } from 'vitest';
 import type { Job, JobSpec } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';

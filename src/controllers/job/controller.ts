@@ -52,7 +52,7 @@ export function jobController(context: ControllerContext): Runnable {
   const abandon = (key: string) => untrack(pods.informer.byIndex('trackedFor', key));
   return loop.runs(workers, reconcile, { bury, abandon, restMs: ({ status }) => restMsFor(status?.active ?? 0) });
 
-  /** Pods without an owner keep their finalizer only if a Job is about to adopt them. */
+  /** Removes the tracking finalizer from pods without an owner, unless a Job is about to adopt them. */
   async function releaseOwnerless(key: string): Promise<void> {
     const left = pods.informer.byIndex('trackedFor', key);
     const jobs = left.length > 0 ? loop.objects.byNamespace(key.slice(0, -1)).filter(adopts) : [];

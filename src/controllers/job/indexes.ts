@@ -3,11 +3,11 @@
  * as little as `0`. Pure.
  */
 
-/** Both ends are included. */
+/** A range of indexes that includes both ends. */
 type Range = readonly [first: number, last: number];
 
 export class IndexSet {
-  /** Ascending; no two overlap or touch. */
+  /** The ranges in ascending order. No two overlap or touch. */
   readonly ranges: readonly Range[];
   readonly size: number;
 
@@ -71,7 +71,7 @@ export function readIndexes(text: string | undefined): IndexSet {
   );
 }
 
-/** Writes three or more consecutive indexes as a range. */
+/** Formats the set as in a Job's status. Three or more consecutive indexes are written as a range. */
 export function writeIndexes({ ranges }: IndexSet): string {
   return ranges
     .map(([first, last]) => (first === last ? first : `${first}${last - first === 1 ? ',' : '-'}${last}`))

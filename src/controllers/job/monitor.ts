@@ -90,7 +90,7 @@ export function observeCreation({ spec }: Job, plan: JobPlan, status: 'succeeded
   const count = plan.create.length;
   const isReplacing = (plan.status.failed ?? 0) + (plan.status.uncountedTerminatedPods?.failed?.length ?? 0) > 0;
   const again = spec?.podReplacementPolicy === 'Failed' ? 'recreate_failed' : 'recreate_terminating_or_failed';
-  // A sync stops at the first failed creation, so count only one.
+  // A sync stops creating pods once a creation has failed, so count a single failure.
   if (count > 0) creations.with(isReplacing ? again : 'new', status).add(status === 'failed' ? 1 : count);
 }
 

@@ -10,7 +10,10 @@ export interface State {
   readonly events: readonly JobEvent[];
 }
 
-/** `isSettled` means that no pod is running and all are counted. */
+/**
+ * Returns the Job's conditions and the events for their changes. `isSettled` means that no pod is running or
+ * terminating and all are counted.
+ */
 export function tellState(job: Job, verdict: Verdict | undefined, isSettled: boolean, nowMs: number): State {
   const present = job.status?.conditions ?? [];
   const set = (type: string, status: 'True' | 'False', reason: string, message: string): JobCondition[] => {

@@ -17,7 +17,7 @@ export interface Tally {
   /** Finished pods that are not in the status yet. Ignored failures are in neither set. */
   readonly succeeded: ReadonlySet<Pod>;
   readonly failed: ReadonlySet<Pod>;
-  /** Empty unless the Job is indexed. */
+  /** The succeeded indexes. Empty unless the Job is indexed. */
   readonly succeededIndexes: IndexSet;
   readonly failedIndexes: IndexSet;
   /**

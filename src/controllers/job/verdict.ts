@@ -54,7 +54,10 @@ function failure(job: Job, pods: readonly Pod[], tally: Tally, nowMs: number): V
   return undefined;
 }
 
-/** With `restartPolicy: OnFailure`, failures appear as container restarts instead of failed pods. */
+/**
+ * Whether the containers have restarted as often as the backoff limit allows. With `restartPolicy: OnFailure`, failures
+ * appear as container restarts instead of failed pods.
+ */
 function restartsExceed({ spec }: Job, pods: readonly Pod[], limit: number): boolean {
   if (spec?.template?.spec?.restartPolicy !== 'OnFailure') return false;
   const restarts = pods
@@ -77,7 +80,7 @@ function success({ spec }: Job, pods: readonly Pod[], { total, succeededIndexes 
   const succeeds = (reason: string, message: string): Verdict => ({ type: 'SuccessCriteriaMet', reason, message });
   const policy = isIndexed(spec!) ? matchSuccessPolicy(spec!, succeededIndexes) : undefined;
   if (policy) return succeeds('SuccessPolicy', policy);
-  // If `completions` is unset, one success is enough, but the other pods may still finish.
+  // If `completions` is unset, one success is enough. In any case, the Job succeeds only once no pod is active.
   const isEnough = total.succeeded >= (spec?.completions ?? 1);
   if (!isEnough || pods.some(isActive)) return undefined;
   return succeeds('CompletionsReached', 'Reached expected number of succeeded pods');

@@ -21,7 +21,7 @@ interface Counts {
 }
 
 interface Counted {
-  /** Undefined for a node that is excluded from the counts. */
+  /** The node's zone, or undefined for a node that is excluded from the per-zone counts. */
   readonly zone: string | undefined;
   readonly readiness: string | undefined;
 }
@@ -67,7 +67,8 @@ export class Disruption {
   paceIn(zone: string): EvictionPace {
     if ((this.#zones.size > 0 ? this.#readyInZones : this.#ready) === 0) return 'paused';
     const { total, unhealthy } = this.#zones.get(zone) ?? { total: 0, unhealthy: 0 };
-    // If a whole zone is unhealthy while nodes elsewhere are Ready, the zone has really failed.
+    // Evict at the normal pace if few nodes of the zone are unhealthy, or if all are: with Ready nodes elsewhere, the
+    // zone has then really failed.
     if (unhealthy === total || unhealthy < minUnhealthyNodes || unhealthy / total < minUnhealthyShare) return 'normal';
     return total > maxSmallZoneNodes ? 'slowed' : 'paused';
   }

@@ -2,7 +2,8 @@
  * Decides which NoExecute taints may currently evict pods, and keeps their timers. Pure.
  *
  * User-defined taints apply unless every node is lost. The not-ready and unreachable taints also obey the limits in
- * `disruption.ts`, and their timers pause until this leader has seen a heartbeat of a Ready node.
+ * `disruption.ts`. Their timers run only while this leader receives heartbeats from a Ready node and the grace period
+ * is not extended.
  */
 import type { Node, Taint } from '../../api/generated/types/core-v1.ts';
 import { keyOf } from '../../client/object-cache.ts';
@@ -58,8 +59,8 @@ export class EvictionGate {
   }
 
   /**
-   * Advances all timers after a heartbeat round, and returns the nodes to reconcile. `isConfirmed` means that a Ready
-   * node was heard from and the grace period is not extended because of mass silence.
+   * Advances all timers after a heartbeat poll, and returns the nodes to reconcile. `isConfirmed` means that a Ready
+   * node has sent a recent heartbeat and the grace period is not extended.
    */
   round(isConfirmed: boolean, nowMs: number): string[] {
     this.#isConfirmed = isConfirmed;
@@ -98,7 +99,10 @@ export class EvictionGate {
     return isUnhealthy ? this.#disruption.paceIn(zoneOf(node)) : 'normal';
   }
 
-  /** A new leader has measured no silence yet, so it also uses the conditions that the previous leader wrote. */
+  /**
+   * Whether every node is lost. A new leader has measured no silence yet, so this also checks the conditions that the
+   * previous leader wrote.
+   */
   #isEveryNodeLost(): boolean {
     return this.#liveness.isEveryNodeLost() || this.#disruption.isEveryNodeUnknown;
   }

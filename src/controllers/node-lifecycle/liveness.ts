@@ -15,12 +15,12 @@
  * in full.
  */
 const maxStepMs = 2_500;
-/** A node is late after half the grace period, but not before it has missed two heartbeats. */
+/** A node is late once it has been silent for half the grace period, or for this time if that is longer. */
 const minLateMs = 5_000;
 /**
- * A node is overdue after this share of the grace period. Mass silence counts overdue nodes instead of late ones: in a
- * large cluster heartbeats are up to a grace period apart, so only half of the nodes are late when the first one's
- * grace period expires.
+ * A node is overdue once it has been silent for this share of the grace period, or for `minOverdueMs` if that is
+ * longer. The check for mass silence counts overdue nodes instead of late ones: in a large cluster heartbeats are up to
+ * a grace period apart, so only half of the nodes are late when the first one's grace period expires.
  */
 const overdueShare = 0.3;
 const minOverdueMs = 3_000;
@@ -28,9 +28,15 @@ const minOverdueMs = 3_000;
 const minDisruptedNodes = 10;
 /** Kubernetes' threshold for an unhealthy zone. */
 const massSilenceShare = 0.55;
-/** The grace period while more than `massSilenceShare` of the nodes are overdue. */
+/**
+ * The extended grace period while more than `massSilenceShare` of the nodes, and at least `minDisruptedNodes`, are
+ * overdue.
+ */
 const massSilenceGraceMs = 60_000;
-/** The grace period while late nodes keep returning: the others may be waiting for their turn to connect. */
+/**
+ * The extended grace period while late nodes keep returning, because the nodes that are still silent may be waiting for
+ * their turn to connect.
+ */
 const reconnectGraceMs = 300_000;
 
 interface Watched {

@@ -80,8 +80,8 @@ export class TaintTimers {
   }
 
   /**
-   * The annotation that the node should get: null removes it, and undefined leaves it. Progress is saved only while
-   * `isCounting`, so that a node causes no writes unless a pod has time left.
+   * Returns the annotation that the node should get: null to remove it, or undefined to leave it. Progress is saved
+   * only while `isCounting`, so that running timers cause no writes unless a pod has time left.
    */
   toSave(node: Node, isCounting: boolean): string | null | undefined {
     const saved = parse(node);

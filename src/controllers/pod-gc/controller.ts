@@ -89,8 +89,8 @@ export function podGcController(context: ControllerContext, options: PodGcOption
   }
 
   /**
-   * Whether the pod's Node was lost when it was deleted. The node cache must have reached the pod, which may otherwise
-   * belong to a later Node of the same name.
+   * Whether the pod's Node was lost when it was deleted. First waits for the node cache to catch up with the pod's
+   * revision, because the pod might belong to a later Node of the same name.
    */
   async function isMachineOff(pod: Pod): Promise<boolean> {
     const name = pod.spec!.nodeName!;

@@ -26,8 +26,9 @@ export function stopRequestedMs(pod: Pod): number | undefined {
 }
 
 /**
- * Returns the time by which a live agent has stopped the pod, or undefined until the pod is both marked and deleted. An
- * agent starts the grace period when it learns of the deletion, so an earlier `deletionTimestamp` is not enough.
+ * Returns the time by which a live agent has stopped the pod. Returns undefined until the pod has this controller's
+ * DisruptionTarget condition and is being deleted. An agent starts the grace period when it learns of the deletion, so
+ * an earlier `deletionTimestamp` is not enough.
  */
 export function stoppedByMs(pod: Pod): number | undefined {
   const requestedMs = stopRequestedMs(pod);

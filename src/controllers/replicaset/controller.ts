@@ -15,7 +15,10 @@ import { observeAges } from './monitor.ts';
 import { planReplicaSet, restMsOf, withFailure } from './plan.ts';
 
 const workers = 32;
-/** Only a fallback: `CreateWindow` requeues a waiting ReplicaSet as soon as it may create pods. */
+/**
+ * The retry interval of a ReplicaSet that may not create pods yet. It is only a fallback: `CreateWindow` requeues the
+ * ReplicaSet as soon as it may.
+ */
 const windowRetryMs = 10_000;
 
 export function replicaSetController(context: ControllerContext, kind: ReplicaKind): Runnable {
@@ -28,7 +31,7 @@ export function replicaSetController(context: ControllerContext, kind: ReplicaKi
   const control = new PodControl(pods, loop.recorder);
   const window = new CreateWindow(pods.informer, (key) => loop.wake([key]));
 
-  /** Pods of all ReplicaSets of the same Deployment. */
+  /** Returns the pods of all ReplicaSets with the same controller as `set`, or only its own pods if it has none. */
   const related = (set: ReplicaSet): Pod[] => {
     const owner = controllerOf(set);
     const siblings = owner ? loop.objects.byIndex('controller', owner.uid) : [set];

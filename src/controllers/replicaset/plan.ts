@@ -36,7 +36,10 @@ export interface ReplicaSetPlan {
   readonly requeueAfterMs: number | undefined;
 }
 
-/** Runs after most pod changes, so it iterates over the pods as few times as possible. */
+/**
+ * Plans one step for a ReplicaSet. It runs after most pod changes, so it iterates over the pods as few times as
+ * possible.
+ */
 export function planReplicaSet(observation: ReplicaSetObservation): ReplicaSetPlan {
   const { replicaSet, pods, nowMs } = observation;
   const matches = (pod: Pod) => selects(replicaSet.spec?.selector, pod.metadata?.labels);

@@ -80,8 +80,8 @@ export function resourceClaimController(context: ControllerContext): Runnable {
   pods.addIndexer('device-claim', (pod) => named(pod, 'name'));
 
   /**
-   * Reads uncached consumers from the API server. Such a pod may merely be new, and its devices must not be given to
-   * another pod.
+   * Returns the pods that name, own or have reserved the claim. A reserving pod that is not cached is read from the API
+   * server: it may merely be new, and its devices must not be given to another pod.
    */
   async function podsOf(claim: ResourceClaim): Promise<Pod[]> {
     const { namespace } = claim.metadata!;

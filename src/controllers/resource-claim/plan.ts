@@ -23,7 +23,10 @@ import { isFinished } from '../shared/pods.ts';
 /** On a claim created from a template, holds the claim's name within the pod's spec. */
 export const localNameAnnotation = 'resource.kubernetes.io/pod-claim-name';
 
-/** Leaves space for the five random characters within the 63-character limit. */
+/**
+ * The maximum length of a claim's `generateName`. It leaves space for the five random characters within the
+ * 63-character limit.
+ */
 const maxPrefixLength = 58;
 const maxLocalPart = 24;
 
@@ -35,7 +38,10 @@ export interface PodPlan {
   readonly problems: readonly string[];
 }
 
-/** `own` holds the claims that were created for the pod. */
+/**
+ * Plans the claims to create for a pod, and its claim statuses. `own` holds the claims that were already created for
+ * the pod.
+ */
 export function planPod(
   pod: Pod,
   own: readonly ResourceClaim[],
@@ -91,8 +97,9 @@ export interface ClaimPlan {
 }
 
 /**
- * `pods` must hold all pods that name, own or have reserved the claim. Any other pod consumer is treated as gone.
- * Devices are deallocated only if the claim has the scheduler's finalizer.
+ * Plans a claim's reservations, deallocation and deletion. `pods` must hold all pods that name, own or have reserved
+ * the claim; any other pod in `reservedFor` is treated as gone. Devices are deallocated only if the claim has the
+ * scheduler's finalizer.
  */
 export function planClaim(claim: ResourceClaim, pods: readonly Pod[]): ClaimPlan {
   const live = new Set(pods.filter((pod) => !isDone(pod)).map(({ metadata }) => metadata?.uid));

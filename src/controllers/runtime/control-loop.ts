@@ -20,7 +20,10 @@ import { KeptStatuses } from './kept-statuses.ts';
 import { Owned } from './owned.ts';
 import { PendingWrites } from './pending-writes.ts';
 
-/** Only a fallback: the watch event that makes the loop's own writes visible requeues the object much earlier. */
+/**
+ * The retry interval while the caches do not show the loop's own writes. It is only a fallback: the watch event for a
+ * write requeues the object much earlier.
+ */
 const invisibleRetryMs = 30_000;
 /**
  * The minimum interval between status writes that change only the messages of a failing object. Each write requeues the
@@ -54,7 +57,7 @@ export interface Writer {
 }
 
 export interface RunOptions<T> {
-  /** Whether a change to a controlled object enqueues it. Defaults to always. */
+  /** Whether a change to an object of the loop's own kind enqueues that object. By default, every change does. */
   readonly concerns?: (object: T) => boolean;
   /** Cleans up after an object that no longer exists. */
   readonly bury?: (key: string) => Promise<void>;
@@ -158,7 +161,8 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
   }
 
   /**
-   * `workers` is the number of objects reconciled concurrently. An object is never reconciled by two workers at once.
+   * Returns the runnable loop. `workers` is the number of objects reconciled concurrently. An object is never
+   * reconciled by two workers at once.
    */
   runs(
     workers: number,

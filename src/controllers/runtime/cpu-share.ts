@@ -21,7 +21,10 @@ export class CpuShare {
     this.#clock = clock;
   }
 
-  /** Counts the time until `pass` first waits, which is where controllers read their caches and plan. */
+  /**
+   * Runs the reconcile `pass`, after any pause. Only the time until its first `await` is counted, because that is where
+   * controllers read their caches and plan.
+   */
   async run<T>(pass: () => Promise<T>): Promise<T> {
     while (this.#pause) await this.#pause;
     const startMs = this.#clock.monotonicMs();

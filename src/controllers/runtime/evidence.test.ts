@@ -1,4 +1,4 @@
-/** Tests that controllers do not finalize an object while the cache of its users is stale. */
+/** Tests that controllers do not finalize an object while the cache of the objects that depend on it is stale. */
 import { expect, it, onTestFinished } from 'vitest';
 import { definitionOf, specOf } from '../../api/custom-resources/testing.ts';
 import { type GroupVersionResource, type KubernetesObject, resources } from '../../api/types.ts';

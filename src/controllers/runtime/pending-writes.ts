@@ -26,7 +26,7 @@ export class PendingWrites<T extends TypedObject> {
     pending.revision = Math.max(pending.revision, Number(object.metadata?.resourceVersion ?? 0));
   }
 
-  /** `objectKey` is the deleted object's key in the informer. */
+  /** Records a deletion. `objectKey` is the deleted object's key in the informer. */
   deleted(key: string, objectKey: string, uid: string): void {
     this.#of(key).deletions.set(objectKey, uid);
   }

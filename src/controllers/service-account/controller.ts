@@ -40,7 +40,9 @@ export function serviceAccountController(context: ControllerContext, ca: Current
   );
 }
 
-/** Ignores errors which mean that the object already exists or the namespace is being deleted. */
+/**
+ * Throws the error, unless it means that the object already exists or is gone, or that the namespace is being deleted.
+ */
 function rethrow(error: unknown): void {
   if (!isReason(error, 'AlreadyExists') && !isReason(error, 'NotFound') && !isNamespaceTerminating(error)) throw error;
 }

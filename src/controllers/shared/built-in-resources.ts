@@ -5,8 +5,8 @@ import type { DeletableResource } from './deletable-resource.ts';
 const neededVerbs = ['list', 'watch', 'delete'];
 
 /**
- * Returns each resource that supports list, watch and delete once: in its storage version if that is served, otherwise
- * in another version.
+ * Returns the resources that support list, watch and delete. Each appears once: in its storage version if that is
+ * served, otherwise in another version.
  */
 export function builtInResources(definitions: readonly ResourceDefinition[]): readonly DeletableResource[] {
   const byStorage = new Map<string, ResourceDefinition>();

@@ -58,7 +58,7 @@ export class CustomResources {
     return [...this.#resources.values()];
   }
 
-  /** Immediately calls `handler.add` for each known resource. */
+  /** Adds a handler, and immediately calls its `add` for each known resource. */
   addHandler(handler: CustomResourceHandler): void {
     this.#handlers.push(handler);
     for (const resource of this.#resources.values()) handler.add(resource);

@@ -14,7 +14,8 @@ export interface Disruption {
 }
 
 /**
- * `more` holds further status fields to write. Fails with `NotFound` or `Conflict` if the pod with this UID is gone.
+ * Writes the condition, together with the further status fields in `more`. Fails with `NotFound` or `Conflict` if the
+ * pod with this UID is gone.
  */
 export async function noteDisruption(
   client: ApiClient,

@@ -5,9 +5,9 @@ import type { ApiClient, ObjectKey } from '../../client/types.ts';
 const attempts = 5;
 
 /**
- * Performs a read-modify-write that retries on conflicts, so concurrent writes are preserved. `change` receives the
- * current object and returns undefined if no change is needed. Resolves with the resulting object, or undefined if it
- * does not exist.
+ * Performs a read-modify-write with up to five attempts on conflicts, so concurrent writes are preserved. `change`
+ * receives the current object and returns undefined if no change is needed. Resolves with the resulting object, or
+ * undefined if it does not exist.
  */
 export async function rewrite<T extends TypedObject>(
   client: Pick<ApiClient, 'get' | 'update'>,

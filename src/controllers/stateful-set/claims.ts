@@ -17,8 +17,8 @@ export interface ClaimPlan {
 }
 
 /**
- * `pod` is the pod with this ordinal, or undefined if it does not exist yet. `isSurplus` means that a scale-down
- * removes it.
+ * Plans the claims of one ordinal. `pod` is the pod with this ordinal, or undefined if it does not exist yet.
+ * `isSurplus` means that a scale-down removes the pod.
  */
 export function planClaims(
   set: StatefulSet,

@@ -71,7 +71,8 @@ export function statefulSetController(context: ControllerContext): Runnable {
     const ordinals = [...podAt.keys(), ...wanted.map(({ ordinal }) => ordinal)];
     const needed = new Map(ordinals.map((ordinal) => [ordinal, claimsOf(set, ordinal, podAt.get(ordinal))]));
     await loop.writeStatus(set, plan.status);
-    // If the cached set is stale, stop. The watch event for the newer version requeues it.
+    // Confirm the StatefulSet with the API server before risking its claims. If the cached one is stale, stop: the
+    // watch event for the newer version requeues it.
     if (endangersClaims(set, plan.delete, [...needed.values()]) && !(await isCurrent(set))) return undefined;
     await inBursts([...needed.values()], (one) => settleClaims(set, one));
     await inBursts(releasedWithoutPod(set, ordinals), (one) =>
@@ -118,7 +119,7 @@ export function statefulSetController(context: ControllerContext): Runnable {
       await client.create(resources.persistentVolumeClaims, wanted);
       loop.recorder.record(set, 'Normal', 'SuccessfulCreate', `Created claim: ${wanted.metadata?.name}`);
     } catch (error) {
-      // An earlier reconcile created the claim, and the cache does not show it yet.
+      // Ignore a claim that already exists but is not cached yet, such as one created by an earlier reconcile.
       if (isReason(error, 'AlreadyExists')) return;
       const message = `Error creating claim ${wanted.metadata?.name}: ${String((error as Error).message)}`;
       loop.recorder.record(set, 'Warning', 'FailedCreate', message);
@@ -135,7 +136,10 @@ export function statefulSetController(context: ControllerContext): Runnable {
   }
 }
 
-/** Whether this reconcile leaves an updated claim with an owner, or deletes a pod whose claims are deleted with it. */
+/**
+ * Whether this reconcile could lead to the deletion of claims: it updates a claim that then has an owner, or deletes a
+ * scaled-down pod under `whenScaled: Delete`.
+ */
 function endangersClaims(set: StatefulSet, deleted: readonly Pod[], plans: readonly ClaimPlan[]): boolean {
   if (plans.some(({ update }) => update.some(({ metadata }) => metadata?.ownerReferences?.length))) return true;
   const { whenScaled } = set.spec?.persistentVolumeClaimRetentionPolicy ?? {};

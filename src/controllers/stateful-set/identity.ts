@@ -7,7 +7,7 @@ import { revisionHashLabel, templateOf } from '../workloads/revisions.ts';
 export const podNameLabel = 'statefulset.kubernetes.io/pod-name';
 const podIndexLabel = 'apps.kubernetes.io/pod-index';
 
-/** Returns undefined if the pod's name is not `SET-ORDINAL`. */
+/** Returns the pod's ordinal, or undefined if its name is not `SET-ORDINAL`. */
 export function ordinalOf(set: StatefulSet, { metadata }: Pod): number | undefined {
   const prefix = `${set.metadata?.name}-`;
   const name = metadata?.name ?? '';

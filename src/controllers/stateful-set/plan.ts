@@ -1,8 +1,8 @@
 /**
  * Computes the next step and the status of a StatefulSet from its pods. A rollout takes many steps. Pure.
  *
- * An ordered set creates, replaces or deletes no pod while a pod with a lower ordinal is unavailable. A parallel set
- * scales all at once. Both update from the highest ordinal down.
+ * An ordered set creates, replaces or deletes no pod while one of its desired pods with a lower ordinal is unavailable.
+ * A parallel set scales all at once. Both update from the highest ordinal down.
  */
 
 import type { ControllerRevision, StatefulSet, StatefulSetStatus } from '../../api/generated/types/apps-v1.ts';

@@ -75,8 +75,8 @@ export function storageProtectionController(context: ControllerContext): Runnabl
 }
 
 /**
- * Whether the volume's claim already names it. The binder writes the volume's phase last, so the claim may be bound and
- * in use before the volume is Bound.
+ * Whether the claim in the volume's `claimRef` already names this volume. The binder writes the volume's phase last, so
+ * the claim may be bound and in use before the volume is Bound.
  */
 async function isAboutToBeBound(client: ApiClient, { metadata, spec, status }: PersistentVolume): Promise<boolean> {
   const { namespace, name = '', uid } = spec?.claimRef ?? {};
@@ -107,7 +107,7 @@ function released<T extends TypedObject>(
       try {
         await client.update(resource, { ...object, metadata: { ...object.metadata, finalizers } });
       } catch (error) {
-        // The object was deleted or changed. A change requeues it through the watch.
+        // Ignore the error if the object was deleted or changed. A change requeues it through the watch.
         if (!isReason(error, 'NotFound') && !isReason(error, 'Conflict')) throw error;
       }
       return undefined;

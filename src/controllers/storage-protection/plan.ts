@@ -16,8 +16,8 @@ export function claimsOf(pod: Pod): string[] {
 }
 
 /**
- * `pods` are the pods that name the claim. Unbound pods do not count, because they cannot be scheduled with a
- * terminating claim.
+ * Whether one of `pods`, which are the pods that name the claim, uses it. Unbound pods do not count, because they
+ * cannot be scheduled with a terminating claim.
  */
 export function isClaimUsed(claim: PersistentVolumeClaim, pods: readonly Pod[]): boolean {
   return pods.some((pod) => {

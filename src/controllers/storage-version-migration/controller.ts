@@ -79,7 +79,7 @@ export function storageVersionMigrationController(
   async function reconcile(migration: Migration): Promise<ReconcileResult | undefined> {
     const target = targetOf(migration);
     if (nextToRun(openFor(target)) !== migration) return undefined;
-    // Another client has set the outcome.
+    // If another client has set the outcome, only clear the running conditions.
     if (hasEnded(migration)) return finish(migration, undefined);
     const known = builtIn.find((one) => qualifiedResource(one) === (aliases.get(target) ?? target));
     // Bypass the cache: a rewrite through a former storage version would drop the fields of the current one.
@@ -147,7 +147,7 @@ export function storageVersionMigrationController(
     return gone(client.get<Definition>(customResourceDefinitions, { name }));
   }
 
-  /** Conflicts if the definition has changed since it was read. */
+  /** Patches the definition's status. Fails with `Conflict` if the definition has changed since it was read. */
   async function patchDefinition({ metadata }: Definition, status: CustomResourceDefinitionStatus): Promise<void> {
     const patch = { metadata: { resourceVersion: metadata?.resourceVersion }, status };
     await client.patch(customResourceDefinitions, { name: metadata!.name! }, 'merge', patch, 'status');

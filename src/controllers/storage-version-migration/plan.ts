@@ -36,7 +36,10 @@ export function hasEnded({ status }: Migration): boolean {
   return isConditionTrue(status?.conditions, 'Succeeded') || isConditionTrue(status?.conditions, 'Failed');
 }
 
-/** Migrations of one resource run one at a time, oldest first. */
+/**
+ * Returns the migration that may run. Migrations of one resource run one at a time: a running one first, then the
+ * oldest.
+ */
 export function nextToRun(migrations: readonly Migration[]): Migration | undefined {
   const order = (one: Migration) =>
     `${isRunning(one) ? 0 : 1} ${one.metadata?.creationTimestamp} ${one.metadata?.name}`;
@@ -74,7 +77,10 @@ export function refusalOf({ spec }: CustomResourceDefinition): string | undefine
 
 const runningMessage = (migration: string) => `Migration ${migration} is running`;
 
-/** Records the generation at which the migration starts. */
+/**
+ * Returns the definition's status at the start of a migration. Its StorageMigrating condition records the definition's
+ * generation.
+ */
 export function definitionAtStart(
   definition: CustomResourceDefinition,
   migration: string,

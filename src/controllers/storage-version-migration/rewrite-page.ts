@@ -29,7 +29,8 @@ export async function currentRevision(client: ApiClient, resource: GroupVersionR
 }
 
 /**
- * Skips objects that were written after `startRevision`, so a new leader does not repeat the work of the last one.
+ * Rewrites the next page. Objects that were written after `startRevision` are skipped, so a new leader does not repeat
+ * its predecessor's work.
  *
  * @throws RewriteRefused, or another error that a retry may overcome
  */

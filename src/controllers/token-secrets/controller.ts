@@ -24,7 +24,8 @@ export function tokenSecretsController(context: ControllerContext, options: Toke
   const concerns = ({ type }: Secret) => type === tokenSecretType;
   const tokens = () => loop.objects.list().filter(concerns);
   loop.watches<ServiceAccount>(resources.serviceAccounts, ({ object: { metadata }, old }) =>
-    // Only the creation or deletion of an account matters. Accounts in the initial list are checked with their Secrets.
+    // Only the creation or deletion of an account matters. Skip the initial list too: every Secret is checked at
+    // startup anyway.
     old || !loop.objects.hasSynced ? [] : tokens().filter((secret) => isOf(secret, metadata)),
   );
   const whenSynced = () => followCa(options, context, () => loop.wake(tokens()));

@@ -10,7 +10,9 @@ export type TokenSecretStep =
   | { readonly kind: 'delete' }
   | { readonly kind: 'fill'; readonly needsToken: boolean };
 
-/** `caPem` is the desired CA bundle. `account` is undefined if it does not exist. */
+/**
+ * Returns the next step for a Secret. `caPem` is the desired CA bundle. `account` is undefined if it does not exist.
+ */
 export function planTokenSecret(secret: Secret, account: ServiceAccount | undefined, caPem: string): TokenSecretStep {
   if (secret.type !== tokenSecretType || secret.metadata?.deletionTimestamp) return { kind: 'none' };
   const uid = secret.metadata?.annotations?.[uidAnnotation] ?? '';
@@ -22,7 +24,10 @@ export function planTokenSecret(secret: Secret, account: ServiceAccount | undefi
   return needsToken || !right ? { kind: 'fill', needsToken } : { kind: 'none' };
 }
 
-/** If `token` is undefined, the existing token is kept. */
+/**
+ * Returns the Secret with the account's UID, the CA bundle, the namespace and the token. If `token` is undefined, the
+ * existing token is kept.
+ */
 export function filled(secret: Secret, account: ServiceAccount, caPem: string, token: string | undefined): Secret {
   const { metadata = {}, data = {} } = secret;
   return {

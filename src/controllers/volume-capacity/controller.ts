@@ -18,8 +18,8 @@ import { capacityOf, isOurs, isSame } from './plan.ts';
 
 const lookAgainMs = 60_000;
 /**
- * The pause between refreshes, per node on which the driver is registered. Creating or deleting a volume triggers a
- * refresh.
+ * The pause between refreshes grows by this much for each node on which the driver is registered. The pause limits the
+ * queries, because every creation or deletion of a volume triggers a refresh.
  */
 const restForPlaceMs = 50;
 const minRestMs = 1_000;

@@ -37,7 +37,10 @@ export class CreateWindow {
     void pods.attach({ add: () => this.#dropSeen() });
   }
 
-  /** Returns false if the owner must wait. A repeated call keeps its place in the queue. */
+  /**
+   * Whether the owner may create `count` pods now. If not, it is queued, and a repeated call keeps its position in the
+   * queue.
+   */
   admits(owner: string, count: number): boolean {
     this.#dropSeen();
     const isAdmitted = count <= smallCount || this.#used < this.#size;

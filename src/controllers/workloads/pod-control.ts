@@ -50,7 +50,7 @@ export class PodControl {
     });
   }
 
-  /** Creates `count` copies of a pod with a `generateName`. */
+  /** Creates up to `count` copies of a pod with a `generateName`, as far as the budget for Pending pods allows. */
   async createCopies(owner: TypedObject, pod: Pod, count: number, window?: CreateWindow): Promise<void> {
     if (count === 0 || this.#isDoomed(owner)) return;
     const results = await this.#withinBudget(owner, pod, count, (allowed) => {
@@ -115,7 +115,7 @@ export class PodControl {
       await this.#pods.delete(owner, pod);
       this.#recordEvent(owner, 'Normal', 'SuccessfulDelete', `Deleted pod: ${pod.metadata?.name}`);
     } catch (error) {
-      // Conflict means that a new pod has taken the name.
+      // Ignore a pod that is already gone. Conflict means that a new pod has taken its name.
       if (isReason(error, 'NotFound') || isReason(error, 'Conflict')) return;
       this.#recordEvent(owner, 'Warning', 'FailedDelete', `Error deleting: ${textOf(error)}`);
       throw error;

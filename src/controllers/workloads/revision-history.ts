@@ -60,7 +60,7 @@ export class RevisionHistory<T extends Revisioned> {
     const { namespace, name } = wanted.metadata!;
     const { client } = this.#loop.context;
     const found = await client.get<ControllerRevision>(resources.controllerRevisions, { namespace, name: name! });
-    // An earlier reconcile created this revision, and the cache does not show it yet.
+    // Use the existing revision if an earlier reconcile created it and the cache does not show it yet.
     if (controllerOf(found)?.uid === owner.metadata?.uid && isSameRevision(found, wanted)) return found;
     const collisionCount = (owner.status?.collisionCount ?? 0) + 1;
     await this.#loop.writeStatus(owner, { ...owner.status, collisionCount });

@@ -33,8 +33,8 @@ export interface RevisionPlan {
 }
 
 /**
- * Sorts the keys, because a stock API server stores and compares the raw bytes, as does kubectl when it looks for the
- * current revision.
+ * Builds a revision's `data`, with sorted keys: a stock API server stores and compares the raw bytes, as does kubectl
+ * when it looks for the current revision.
  */
 function dataOf(template: PodTemplateSpec): Record<string, unknown> {
   return JSON.parse(canonicalJson({ spec: { template: { ...template, $patch: 'replace' } } }));

@@ -18,7 +18,10 @@ export function isSameTemplate(a: PodTemplateSpec | undefined, b: PodTemplateSpe
   return isEqualTemplate(withoutHash(a), withoutHash(b));
 }
 
-/** Compares with pod defaults applied. A template stored before a default was introduced must not cause a rollout. */
+/**
+ * Whether the templates are equal once pod defaults are applied. A template stored before a default was introduced must
+ * not cause a rollout.
+ */
 export function isEqualTemplate(a: PodTemplateSpec, b: PodTemplateSpec): boolean {
   if (canonicalJson(a) === canonicalJson(b)) return true;
   return !contradict(a, b) && canonicalJson(withDefaults(a)) === canonicalJson(withDefaults(b));

@@ -57,7 +57,7 @@ export class Cluster {
   readonly #namespaces = new Map<string, Labels>();
   readonly #services = new Services();
 
-  /** The existing nodes, interleaved by zone so that any range of them samples all zones. */
+  /** The existing nodes, interleaved by zone so that a search through only some of them samples the zones evenly. */
   get nodes(): readonly NodeInfo[] {
     return this.#nodes.list;
   }
@@ -198,7 +198,7 @@ export class Cluster {
     }
   }
 
-  /** Returns whether anything that affects scheduling has changed. */
+  /** Adds or updates a node. Returns whether it is new or anything that filter plugins read has changed. */
   setNode(facts: NodeFacts): boolean {
     return this.#nodes.set(facts);
   }
@@ -238,7 +238,7 @@ export class Cluster {
     if (this.#assumed.has(key)) this.removePod(key);
   }
 
-  /** Returns whether the namespace's labels have changed. */
+  /** Records the namespace's labels, and returns whether they have changed. */
   setNamespace(name: string, labels: Labels): boolean {
     const before = this.#namespaces.get(name);
     if (before && JSON.stringify(before) === JSON.stringify(labels)) return false;

@@ -1,4 +1,7 @@
-/** The nominated pods, by shape. A preempting pod counts nominated pods of its own shape as already placed. */
+/**
+ * The nominated pods, by {@link PodShape}, which identical pods share. A preempting pod counts the nominated pods of
+ * its own shape as already placed.
+ */
 import type { PodInfo, PodShape } from '../types.ts';
 import type { Expected } from './matched-pods.ts';
 
@@ -23,7 +26,7 @@ export class ExpectedPods {
     return before;
   }
 
-  /** Returns undefined if no pod of this shape is nominated. */
+  /** Returns the nominated pods of this shape, or undefined if there are none. */
   of(shape: PodShape): Expected | undefined {
     const slots = this.#byShape.get(shape);
     return slots && { shape, slots };

@@ -35,8 +35,8 @@ export class NodeEntry implements NodeInfo {
   }
 
   /**
-   * Returns `kind` if the node is new or its labels, taints, cordon or features changed, and `size` if only its
-   * allocatable resources changed.
+   * Updates the node. Returns `kind` if it is new or its labels, taints, cordon or features changed, and otherwise
+   * `size` if its allocatable resources changed.
    */
   setFacts(facts: NodeFacts): 'none' | 'size' | 'kind' {
     const { labels, taints, unschedulable, declaredFeatures, allocatable, maxPods, images } = facts;

@@ -50,7 +50,7 @@ export class Nodes {
     return this.#version;
   }
 
-  /** Returns undefined if the node does not exist, even if pods refer to it. */
+  /** Returns the node's entry, or undefined if the node does not exist, even if pods refer to it. */
   get(name: string): NodeEntry | undefined {
     const entry = this.#byName.get(name);
     return entry?.exists ? entry : undefined;
@@ -66,7 +66,7 @@ export class Nodes {
     return entry;
   }
 
-  /** Returns whether anything that affects scheduling has changed. */
+  /** Adds or updates a node. Returns whether it is new or anything that filter plugins read has changed. */
   set(facts: NodeFacts): boolean {
     const change = this.entry(facts.name).setFacts(facts);
     if (facts.images.size > 0) this.#hasImages = true;

@@ -12,7 +12,7 @@ export interface PlacedTerm extends AffinityTerm {
 
 const ids = new WeakMap<AffinityTerm, string>();
 
-/** Caches the ID, because a newly built string would have to be hashed on every lookup. */
+/** Returns the term's ID. It is cached, because a newly built string would have to be hashed on every lookup. */
 function idOf(term: AffinityTerm): string {
   let id = ids.get(term);
   if (id === undefined) {
@@ -26,7 +26,10 @@ export class PlacedTerms {
   readonly #byId = new Map<string, PlacedTerm>();
   readonly #index = new MatcherIndex<PlacedTerm>();
 
-  /** `change` is the number of pods with these terms that were added, or removed if negative. */
+  /**
+   * Counts the terms of pods on the node at `slot`. `change` is the number of pods with these terms that were added, or
+   * removed if negative.
+   */
   add(terms: readonly AffinityTerm[], slot: number, change: number): void {
     for (const term of terms) {
       const id = idOf(term);

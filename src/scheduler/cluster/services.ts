@@ -9,7 +9,7 @@ export class Services {
   /** Cached results, cleared whenever a selector changes. */
   #found = new WeakMap<PodShape, { readonly matcher: PodMatcher | undefined }>();
 
-  /** A missing or empty selector selects no pods. */
+  /** Records a Service's selector. A missing or empty one selects no pods. */
   set(namespace: string, name: string, selector: Labels = {}): void {
     const own = this.#selectors.get(namespace) ?? new Map<string, Labels>();
     if (JSON.stringify(own.get(name) ?? {}) === JSON.stringify(selector)) return;

@@ -35,7 +35,7 @@ export class Topology {
     this.size = domains.size;
   }
 
-  /** Returns -1 if the node is in no domain. */
+  /** Returns the index of the domain of the node at `slot`, or -1 if it is in none. */
   domainOf(slot: number): number {
     return this.#domainOf[slot] ?? noDomain;
   }
@@ -120,7 +120,10 @@ export class PodCount {
     return this.#bySlot.get(node.slot) ?? 0;
   }
 
-  /** The result tracks pod changes but not node changes, so request it again for each decision. */
+  /**
+   * Returns the counts per domain. They track pod changes but not node changes, so request them again for each
+   * decision.
+   */
   within(topology: Topology): DomainCounts {
     if (topology.version !== this.#version) {
       this.#byTopology.clear();

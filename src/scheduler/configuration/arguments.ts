@@ -112,7 +112,7 @@ const argumentFields: Readonly<Record<string, Fields>> = {
 const typeFields: Fields = { apiVersion: field(text), kind: field(text) };
 
 /**
- * `file` is used in error messages.
+ * Validates one plugin's arguments. `file` is used in messages.
  *
  * @throws ConfigError
  */

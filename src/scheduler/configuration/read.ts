@@ -35,7 +35,8 @@ export const defaultProfiles: MakeProfiles = (options) => [
 ];
 
 /**
- * `file` is used in error messages. `onUnknown` receives a message for each unsupported field.
+ * Parses and validates the configuration. `file` is used in messages. `onUnknown` receives a message for each
+ * unsupported field.
  *
  * @throws ConfigError
  */

@@ -91,7 +91,7 @@ export function checkExtenders(extenders: readonly ExtenderConfiguration[], file
     throw new ConfigError(`${file}: only one of the extenders can have a bindVerb`);
 }
 
-/** Returns NaN for an invalid duration. */
+/** Parses a duration into milliseconds. Returns NaN if it is invalid. */
 export function timeoutMsOf(text: string): number {
   try {
     return Number(durationFromText(text).nanos / 1_000_000n);

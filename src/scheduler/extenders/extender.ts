@@ -69,7 +69,11 @@ export class Extender {
     return Boolean(this.#options.bindVerb);
   }
 
-  /** @throws Error if the call fails or the response is invalid */
+  /**
+   * Returns the nodes that pass the extender's filter, and its reasons for the others.
+   *
+   * @throws Error if the call fails or the response is invalid
+   */
   async filter(pod: Pod, nodes: readonly Node[]): Promise<Filtered> {
     const answer = members(await this.#ask(this.#options.filterVerb!, this.#about(pod, nodes)));
     if (answer.error) throw new Error(`${this.name}: ${String(answer.error)}`);

@@ -21,7 +21,11 @@ export class Extenders {
     return this.#all.some((one) => one.preempts && one.concerns(shape));
   }
 
-  /** @throws Error if a filter call to a non-ignorable extender fails */
+  /**
+   * Returns the extenders' filter results and scores for the nodes.
+   *
+   * @throws Error if a filter call to a non-ignorable extender fails
+   */
   async judgeNodes(shape: PodShape, pod: Pod, nodes: readonly Node[]): Promise<Said> {
     const concerned = this.#all.filter((one) => one.concerns(shape));
     const failed = new Map<string, { reason: string; isFinal: boolean }>();

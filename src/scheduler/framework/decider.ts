@@ -235,8 +235,8 @@ export class Decider {
 }
 
 /**
- * Picks the first of equal scores, as kube-scheduler does. Rotating among them could synchronize with workloads whose
- * pods arrive alternately.
+ * Returns the index of the highest score, and the first one in a tie. Rotating among ties could synchronize with
+ * workloads whose pods arrive alternately.
  */
 function indexOfBest(totals: Float64Array): number {
   let best = 0;

@@ -10,7 +10,7 @@ import { type ClusterEvent, looksAtOneNode } from './plugin.ts';
 
 /** The maximum number of cached results. It is limited because each result lists all nodes. */
 const maxRemembered = 500;
-/** Beyond this many freed nodes, a full scan is no slower. */
+/** Beyond this many freed nodes the cache is cleared, because a full scan is then no slower. */
 const maxFreed = 5_000;
 
 interface Local {
@@ -41,7 +41,7 @@ export class KnownRefusals {
       this.#byNeeds.set(judge.needsOf(pod), { diagnosis, changes: this.#changes, seen: this.#freed.length });
   }
 
-  /** Returns undefined on a cache miss. */
+  /** Returns the cached reasons why the pod fits nowhere, or undefined on a cache miss. */
   get(pod: PodInfo, judge: Judge): Recalled | undefined {
     const diagnosis = this.#byShape.get(pod.shape);
     if (diagnosis) return { diagnosis, isExact: true };

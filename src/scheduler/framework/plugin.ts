@@ -17,7 +17,7 @@ export interface Refusal {
   readonly isFinal: boolean;
 }
 
-/** `skip` means that `filter` does not apply to this pod. */
+/** The result of PreFilter. `skip` means that `filter` does not apply to this pod. */
 export type PreFiltered<State> =
   | 'skip'
   | { readonly state: State; readonly onlyNodes?: readonly string[] | undefined }
@@ -149,10 +149,16 @@ export const mayBeCured = (plugin: Plugin, event: ClusterEvent, pod: PodInfo): b
 
 export const maxScore = 100;
 
-/** Truncates like kube-scheduler, so that the same nodes win. The epsilon absorbs floating-point division errors. */
+/**
+ * Rounds a score down like kube-scheduler, so that the same nodes win. The epsilon absorbs floating-point division
+ * errors.
+ */
 export const wholePoints = (score: number) => Math.floor(score + 1e-9);
 
-/** Type-checks that a plugin's methods agree on their state, which is opaque to the framework. */
+/**
+ * Returns the plugin unchanged. It only type-checks that the plugin's methods agree on their state, which is opaque to
+ * the framework.
+ */
 export function definePlugin<State, ScoreState = undefined>(plugin: Plugin<State, ScoreState>): Plugin {
   return plugin as Plugin;
 }

@@ -8,7 +8,10 @@ import { longestBackoffMs } from '../queue.ts';
 import type { Journal } from './journal.ts';
 import type { Target } from './replay.ts';
 
-/** Each `run` gives its pods distinct UIDs, as an API server would. */
+/**
+ * Returns the scheduler's core as a replay target. `run` is part of the pods' UIDs, so that they differ between runs,
+ * as with an API server.
+ */
 export function coreTarget(journal: Journal, run: number): Target {
   const clock = new ManualClock();
   const core = new SchedulingCore({ profiles: defaultProfiles({}), clock, wake: () => undefined });

@@ -168,7 +168,7 @@ class Judge {
   }
 }
 
-/** `journal` has one line per step; see `journal.ts`. */
+/** Checks and rates the placements of a scenario. `journal` has one line per step; see `journal.ts`. */
 export function judge({ nodes, steps }: Scenario, journal: readonly string[]): Verdict {
   const judging = new Judge(nodes);
   const pods: Pod[] = [];

@@ -32,7 +32,7 @@ export function reordered(scenario: Scenario, order: number): Scenario {
   return { ...scenario, nodes: drawn.sort((a, b) => a.lot - b.lot).map(({ node }) => node) };
 }
 
-/** `owner` is the UID of the workload's ReplicaSet. */
+/** Builds one pod of a workload. `owner` is the UID of the workload's ReplicaSet. */
 export function podOf({ name, cpu, memory, spec }: Workload, index: number, owner: string): Pod {
   const controller = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name, uid: owner, controller: true };
   const containers = [{ name: 'main', image: 'app:1', resources: { requests: { cpu, memory } } }];

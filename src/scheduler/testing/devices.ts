@@ -46,7 +46,7 @@ export function gpus(count: number | 'All', model?: string): ExactDeviceRequest 
   };
 }
 
-/** The keys of `wanted` are the request names. */
+/** Returns a ResourceClaim. The keys of `wanted` are the request names. */
 export function claimOf(
   name: string,
   wanted: Record<string, ExactDeviceRequest | Record<string, ExactDeviceRequest>>,

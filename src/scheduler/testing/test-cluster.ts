@@ -35,7 +35,7 @@ export class TestCluster {
   readonly #reader = new PodReader();
   #count = 0;
 
-  /** Nodes have 2 cpu and 4 GiB and are labelled with their name. */
+  /** By default, nodes have 2 CPUs and 4 GiB, and their name as the hostname label. */
   constructor(nodes: Record<string, NodeParts>, plugins: readonly Enabled[] = defaultPlugins()) {
     for (const [name, parts] of Object.entries(nodes)) this.node(name, parts);
     this.decider = new Decider(new Framework(plugins), this.cluster, this.nominations);

@@ -219,7 +219,9 @@ class Attacher {
   }
 }
 
-/** Uses the same finalizer as external-attacher, so that either can take over from the other. */
+/**
+ * Returns the finalizer that external-attacher also uses, so that it and this controller can take over from each other.
+ */
 function finalizerOf({ spec }: VolumeAttachment): string {
   return `external-attacher/${spec.attacher.replace(/[^a-zA-Z0-9-]/g, '-')}`;
 }

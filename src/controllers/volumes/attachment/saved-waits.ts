@@ -1,6 +1,7 @@
 /**
- * Tracks how long an unneeded attachment has waited for a silent node. The wait is saved in an annotation of the
- * VolumeAttachment, so that the next leader continues from it. Time without a leader does not count. Pure.
+ * Tracks how long an unneeded attachment has waited for an unready node to release its volume. The wait is saved in an
+ * annotation of the VolumeAttachment, so that the next leader continues from it. Time without a leader does not count.
+ * Pure.
  */
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import { forceAfterMs } from './plan.ts';
@@ -8,7 +9,7 @@ import { forceAfterMs } from './plan.ts';
 export const waitAnnotation = 'trimast.io/detach-waited-seconds';
 export const saveIntervalMs = 30_000;
 
-/** A missing or unreadable annotation counts as zero, which only delays the detach. */
+/** Returns the saved wait. A missing or invalid annotation counts as zero, which only delays the detach. */
 export function savedWaitMs({ metadata }: VolumeAttachment): number {
   const waitedMs = Number(metadata?.annotations?.[waitAnnotation]) * 1000;
   return waitedMs > 0 && waitedMs <= forceAfterMs ? waitedMs : 0;

@@ -32,7 +32,10 @@ export interface ClaimWorld {
   readonly defaultClass: string | undefined;
   /** Names of pods that mount the claim and have no node yet. */
   readonly waitingPods: readonly string[];
-  /** The node of an already bound pod that mounts the claim. No scheduler will select volumes for that pod. */
+  /**
+   * The node of a pod that mounts the claim and is already bound to that node. No scheduler will select volumes for
+   * that pod.
+   */
   readonly consumerNode: SelectableNode | undefined;
   /** Whether the volume was just assigned to another claim. */
   readonly isTaken: (volume: PersistentVolume) => boolean;

@@ -41,7 +41,10 @@ function setUp(given: readonly PersistentVolume[]) {
   const lateClass = { provisioner: 'example.com', volumeBindingMode: 'WaitForFirstConsumer' };
   h.client.seed(resources.storageClasses, { metadata: { name: 'late' }, ...lateClass });
   for (const one of given) h.client.seed(volumes, one);
-  /** The claim's phase and volume, then each volume's phase and the UID that it is bound to. */
+  /**
+   * Runs the binder. Returns the claim's phase and volume, then each volume's phase and the UID of the claim that it is
+   * bound to.
+   */
   async function outcome(): Promise<string> {
     void volumeBinderController(h.context).run();
     await h.client.idle();

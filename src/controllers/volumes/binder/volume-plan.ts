@@ -7,7 +7,7 @@ import { volumeAnnotations } from '../../../api/volume-binding/facts.ts';
 import type { Told } from './claim-plan.ts';
 
 export interface VolumePlan {
-  /** Absent if the phase is unchanged. */
+  /** The phase that the volume should have. If absent, it keeps its current phase. */
   readonly phase?: 'Available' | 'Bound' | 'Released' | 'Failed' | undefined;
   readonly event?: Told | undefined;
   /** The volume without its binding, to be written if its claim was bound to another volume. */
@@ -15,9 +15,9 @@ export interface VolumePlan {
 }
 
 /**
- * `claim` is the claim whose UID the volume names, or undefined if it no longer exists. `isMounted` means that a ready
- * node still uses the volume for a deleted pod. Deletion of the data starts once a volume is Released, so the phase
- * stays unchanged until the node stops using it.
+ * Plans a volume's phase. `claim` is the claim whose UID the volume names, or undefined if it no longer exists.
+ * `isMounted` means that a ready node still uses the volume. Deletion of the data may start once a volume is Released,
+ * so it is not released until the node stops using it.
  */
 export function planVolume(
   volume: PersistentVolume,

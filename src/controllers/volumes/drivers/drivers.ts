@@ -129,7 +129,7 @@ export class Drivers {
     throw failure;
   }
 
-  /** Returns undefined if the driver has no controller service on its nodes. */
+  /** Returns the driver's capabilities, or undefined if it has no controller service on its nodes. */
   abilities(driver: string): Promise<Abilities | undefined> {
     return this.#remembered(this.#known, driver, () => this.#askAbilities(driver));
   }
@@ -138,7 +138,7 @@ export class Drivers {
   isOurs(driver: string, work: SidecarWork): Promise<boolean> {
     return this.#remembered(this.#ours, `${work} ${driver}`, async () => {
       if (this.places(driver).length === 0 || hasOwnSidecars(this.about(driver))) return false;
-      // An expired Lease counts too: the sidecar may be down only briefly, and its options are unknown here.
+      // An expired Lease also counts as a sidecar, which may be down only briefly and whose options are unknown here.
       if ((await this.#sidecarLeases(driver, work)).length > 0) return false;
       return (await this.abilities(driver)) !== undefined;
     });
@@ -153,7 +153,8 @@ export class Drivers {
   }
 
   async #sidecarLeases(driver: string, work: SidecarWork): Promise<readonly Lease[]> {
-    // The built-in driver has no sidecars, so a tenant's Lease of that name must not stop it.
+    // The built-in driver has no sidecars, so a tenant's Lease with a sidecar's name must not disable Trimast's
+    // controllers for it.
     return driver === localDriver ? [] : leasesNamed(this.#context, leaseNameOf(driver, work));
   }
 
@@ -212,7 +213,7 @@ export function nodeOfDisk([only, ...others]: readonly DriverPlace[]): string | 
 
 /**
  * The gRPC codes that leave the outcome unknown: CANCELLED, DEADLINE_EXCEEDED, ABORTED and UNAVAILABLE. Any other code
- * means that nothing was created.
+ * is taken to mean that nothing was created.
  */
 const openEnds: ReadonlySet<unknown> = new Set([1, 4, 10, 14]);
 

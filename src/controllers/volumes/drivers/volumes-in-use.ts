@@ -1,6 +1,5 @@
 /**
- * Reads `status.volumesInUse`, in which a node lists each CSI volume from before it mounts it until it has unmounted
- * it. Pure.
+ * Reads `status.volumesInUse`. A node lists a CSI volume there from before mounting it until after unmounting it. Pure.
  */
 import type { Node } from '../../../api/generated/types/core-v1.ts';
 import type { Change } from '../../runtime/control-loop.ts';

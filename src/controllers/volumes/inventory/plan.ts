@@ -65,8 +65,8 @@ function handleOf({ spec }: PersistentVolume): string {
 }
 
 /**
- * Whether the volume is being deleted. Its data may then be absent, because the driver deletes the data before the
- * object.
+ * Whether the volume may be undergoing deletion: it is not Bound, and is terminating or has the Delete reclaim policy.
+ * Its data may then be absent, because the driver deletes the data before the object.
  */
 function isEnding({ metadata, spec, status }: PersistentVolume): boolean {
   if (status?.phase === 'Bound') return false;

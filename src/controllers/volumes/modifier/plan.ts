@@ -15,7 +15,7 @@ export function isToModify({ spec, status }: PersistentVolumeClaim): boolean {
   return status.modifyVolumeStatus !== undefined || (!!wanted && wanted !== status.currentVolumeAttributesClassName);
 }
 
-/** `error` is the reason why the last attempt failed. */
+/** Returns the status of an unfinished modification. `error` is the reason why the last attempt failed. */
 export function modifying(status: Status, target: string, state: ModifyState, nowMs: number, error?: string): Status {
   const type = error === undefined ? 'ModifyingVolume' : 'ModifyVolumeError';
   const since = status.conditions?.find((one) => one.type === type)?.lastTransitionTime;

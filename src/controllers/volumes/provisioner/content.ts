@@ -49,9 +49,9 @@ export function sourceOf({ spec }: PersistentVolumeClaim): TypedObjectReference 
 }
 
 /**
- * Returns undefined if the volume starts empty.
+ * Returns the source of the new volume's content, or undefined if the volume starts empty.
  *
- * @throws ContentNotReady if the source is not ready yet, or Error if it is missing or unsuitable
+ * @throws ContentNotReady if the source snapshot is not ready yet, or Error if the source is missing or unsuitable
  */
 export async function contentOf(
   claim: PersistentVolumeClaim,

@@ -210,7 +210,7 @@ class Provisioner {
     try {
       this.#writes.created(keyOf(claim), await this.#client.create(resources.persistentVolumes, made));
     } catch (error) {
-      // An earlier reconcile has created the PersistentVolume.
+      // Ignore AlreadyExists: an earlier reconcile has created the PersistentVolume.
       if (!isReason(error, 'AlreadyExists')) throw error;
     }
     const message = `Successfully provisioned volume ${made.metadata?.name}`;
@@ -332,8 +332,8 @@ class Provisioner {
   }
 
   /**
-   * Reports a failed cleanup, and gives up after `giveUpMs`, so that a missing driver does not block the claim's
-   * deletion forever.
+   * Reports a failed cleanup. Once the claim has been terminating for `giveUpMs`, it removes the finalizer anyway, so
+   * that a missing driver does not block the deletion forever.
    */
   async #reportCleanupFailure(claim: PersistentVolumeClaim, { message }: Error): Promise<void> {
     const sinceMs = Date.parse(claim.metadata?.deletionTimestamp ?? '');
@@ -363,8 +363,8 @@ class Provisioner {
   }
 
   /**
-   * Clears the selected node so that the scheduler chooses again, unless the selection has already changed. `content`
-   * is the only suitable node, if there is one.
+   * Clears the selected node so that the scheduler chooses again, unless the selection has already changed. If given,
+   * `content` is the node that holds the source data, and is recorded as the only suitable node.
    */
   async #chooseAnotherNode(asked: PersistentVolumeClaim, content?: string): Promise<void> {
     const { selectedNode, contentNode } = volumeAnnotations;

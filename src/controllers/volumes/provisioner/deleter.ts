@@ -47,7 +47,7 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
       const { csi, persistentVolumeReclaimPolicy: policy } = volume.spec ?? {};
       if (!isEnding(volume) || !csi) return undefined;
       if (policy !== 'Delete') return removeFinalizer(volume);
-      // The removal of its last attachment requeues the volume.
+      // Wait until the volume is detached. The removal of each attachment requeues it.
       if (attachments.byIndex('volume', volume.metadata!.name!).length > 0) return undefined;
       return errands.begin(volume, {
         driver: csi.driver,
@@ -115,8 +115,8 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
 }
 
 /**
- * Whether this is a dynamically provisioned volume that was released under the Delete policy, or whose object is being
- * deleted.
+ * Whether this is a dynamically provisioned volume that was released under the Delete policy, or that is terminating,
+ * is not Bound and still has the provisioner's finalizer.
  */
 function isEnding({ metadata, spec, status }: PersistentVolume): boolean {
   const isMade =

@@ -5,7 +5,7 @@ import { volumeAnnotations } from '../../../api/volume-binding/facts.ts';
 import type { DriverPlace } from '../drivers/drivers.ts';
 
 /**
- * `places` are the nodes on which the driver is registered.
+ * Returns the nodes to try. `places` are the nodes on which the driver is registered.
  *
  * @throws Error if none is suitable
  */

@@ -33,7 +33,10 @@ export function volumeNameOf({ metadata }: PersistentVolumeClaim): string {
   return `pvc-${metadata?.uid}`;
 }
 
-/** `where` lists the topologies from which the volume must be reachable. It is empty for drivers without topology. */
+/**
+ * Builds the CreateVolume request. `where` lists the topologies in which the volume may be created. It is empty for
+ * drivers without topology.
+ */
 export function createRequest(
   claim: PersistentVolumeClaim,
   { parameters = {}, mountOptions = [] }: StorageClass,
@@ -176,9 +179,10 @@ export function secretRef(
 }
 
 /**
- * `find` resolves each `${placeholder}` in the Secret's name and namespace.
+ * Returns the Secret reference for the operation `of`, or undefined if the parameters have none. `find` resolves each
+ * `${placeholder}` in the Secret's name and namespace.
  *
- * @throws Error for an unknown placeholder
+ * @throws Error for a placeholder that `find` cannot resolve
  */
 export function filledSecretRef(
   parameters: Readonly<Record<string, string>>,

@@ -1,7 +1,7 @@
 /**
  * Binds VolumeSnapshots to VolumeSnapshotContents, in place of external-snapshotter's snapshot controller. It creates a
- * content for each new snapshot, copies the content's status to the snapshot, and uses finalizers to keep claims,
- * snapshots and contents while they are needed.
+ * VolumeSnapshotContent for each new snapshot, copies that content's status to the snapshot, and uses finalizers to
+ * keep claims, snapshots and contents while they are needed.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
@@ -139,7 +139,8 @@ class SnapshotController {
       snapshotClass,
     );
     if (!prepared) return;
-    // The snapshot has its finalizers now, so it cannot be removed without releasing the claim.
+    // Protect the claim only now that the snapshot has its finalizers, so that the snapshot cannot be removed without
+    // releasing the claim.
     await this.#protectClaim(prepared);
     const made = newContent(prepared, snapshotClass, volume, nodeOfDisk(this.#drivers.placesOf(volume)));
     this.#madeContents.created(keyOf(snapshot), await this.#client.create(snapshotResources.contents, made));
@@ -285,7 +286,7 @@ class SnapshotController {
       if (marked && marked.metadata?.uid === uid && marked.spec.deletionPolicy === 'Delete') {
         if (!isDeleting(marked))
           await gone(this.#client.delete(snapshotResources.contents, { name }, { preconditions: { uid } }));
-        // The removal of the content requeues the snapshot.
+        // Wait until the content is gone. Its removal requeues the snapshot.
         return;
       }
     }

@@ -41,7 +41,11 @@ export function isBoundTo({ spec }: VolumeSnapshotContent, { metadata }: VolumeS
   return name === metadata?.name && namespace === metadata?.namespace && uid === metadata?.uid;
 }
 
-/** @throws SnapshotProblem unless the driver has exactly one default class */
+/**
+ * Returns the driver's default VolumeSnapshotClass.
+ *
+ * @throws SnapshotProblem unless the driver has exactly one
+ */
 export function defaultClass(classes: readonly VolumeSnapshotClass[], driver: string): VolumeSnapshotClass {
   const found = classes.filter(
     (one) => one.driver === driver && one.metadata?.annotations?.[snapshotAnnotations.isDefaultClass] === 'true',
@@ -52,7 +56,9 @@ export function defaultClass(classes: readonly VolumeSnapshotClass[], driver: st
   throw new SnapshotProblem('SetDefaultSnapshotClassFailed', `Failed to set default snapshot class with error ${why}`);
 }
 
-/** `node` is the node whose local disk holds the volume, if any. */
+/**
+ * Builds the VolumeSnapshotContent for a new snapshot. `node` is the node whose local disk holds the volume, if any.
+ */
 export function newContent(
   snapshot: VolumeSnapshot,
   { metadata, driver, deletionPolicy, parameters = {} }: VolumeSnapshotClass,
@@ -117,7 +123,10 @@ export function statusOf(
   };
 }
 
-/** Returns `status` itself if the message is unchanged, so that each problem is written only once. */
+/**
+ * Sets the error in a status. Returns `status` itself if the message is unchanged, so that each problem is written only
+ * once.
+ */
 export function withError<S extends { error?: { message?: string; time?: string }; readyToUse?: boolean }>(
   status: S | undefined,
   message: string,

@@ -22,7 +22,10 @@ import { claimsOf } from '../../storage-protection/plan.ts';
 import { becauseLost, becauseStaying } from './words.ts';
 
 const workers = 8;
-/** Only a fallback: the removal of a VolumeAttachment requeues its node. */
+/**
+ * The recheck interval while volumes are being detached. It is only a fallback: the removal of a VolumeAttachment
+ * requeues its node.
+ */
 const lookAgainMs = 5_000;
 
 interface Leased extends LeasedPod {

@@ -2,7 +2,10 @@ import type { ApiClient } from '../../../client/types.ts';
 import { assert } from '../../../lib/assert.ts';
 import { definePlugin, type Plugin } from '../../framework/plugin.ts';
 
-/** Binds through the API. All requests start in one event loop turn, so that they share one Raft round. */
+/**
+ * Binds pods through the API. The requests of a batch start in one event loop turn, so that they can be replicated
+ * together.
+ */
 export function defaultBinder(client?: Pick<ApiClient, 'bind'>): Plugin {
   return definePlugin({
     name: 'DefaultBinder',

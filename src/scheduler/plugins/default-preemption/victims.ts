@@ -26,8 +26,9 @@ export interface Candidate {
 const nobody: ReadonlySet<PodInfo> = new Set();
 
 /**
- * Removes all pods of lower priority, then adds back as many as possible: first those protected by a budget, then in
- * order of importance. Returns a refusal if the pod does not fit even with all of them removed.
+ * Selects the victims on a node by hypothetically removing all pods of lower priority, then adding back as many as
+ * possible: first those protected by a budget, then in order of importance. Returns a refusal if the pod does not fit
+ * even with all of them removed.
  */
 export function selectVictims(
   pod: PodInfo,

@@ -51,7 +51,7 @@ interface Wish extends Alternative {
 const maxAlternatives = 8;
 
 /**
- * Returns undefined if the node's devices cannot satisfy the claims.
+ * Allocates devices to all the claims. Returns undefined if the node's devices cannot satisfy them.
  *
  * @throws AllocationError
  */

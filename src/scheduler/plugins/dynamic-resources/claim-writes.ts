@@ -98,7 +98,8 @@ export async function writeExtendedStatus(
 
 /**
  * Deletes the extended-resource claims of a pending pod.
- * @throws ApiError; Conflict if a binding whose response was lost has succeeded
+ *
+ * @throws ApiError; Conflict if the pod turns out to be bound, for example by a binding whose response was lost
  */
 export async function deleteExtendedClaims(
   client: ClaimClient,

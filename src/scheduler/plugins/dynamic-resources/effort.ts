@@ -3,7 +3,7 @@
  * thread with the API. The limit counts work, not time.
  */
 
-/** Says why allocation failed on a node. The message appears in the pod's condition. */
+/** An error that says why allocation failed on a node. Its message appears in the pod's condition. */
 export class AllocationError extends Error {}
 
 /** kube-scheduler's message when its `filterTimeout` expires. */
@@ -43,14 +43,18 @@ export class Effort {
   /**
    * Counts one backtracking step.
    *
-   * @throws AllocationError
+   * @throws AllocationError if the node's limit is exceeded
    */
   deadEnd(): void {
     this.#left--;
     if (this.#leftOnNode-- <= 0) throw new AllocationError(exhausted);
   }
 
-  /** @throws AllocationError */
+  /**
+   * Checks the budget before a selector is evaluated.
+   *
+   * @throws AllocationError if it is spent
+   */
   beforeEvaluation(): void {
     if (this.#selectorCost > maxSelectorCost) throw new AllocationError(exhausted);
   }

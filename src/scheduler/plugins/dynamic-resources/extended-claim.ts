@@ -27,7 +27,7 @@ interface Request {
  */
 const maxPodNamePart = 38;
 
-/** `classes` maps each resource that the claim must provide to its class name. */
+/** Builds the claim for a pod. `classes` maps each resource that the claim must provide to its class name. */
 export function extendedClaimOf(pod: PodInfo, classes: ReadonlyMap<string, string>): ExtendedClaim {
   const plans = [...classes].map(([resourceName, deviceClassName]) => {
     const { requests, uses } = planResource(pod.shape.extendedRequests.filter((one) => one.resource === resourceName));
@@ -56,8 +56,9 @@ export function extendedClaimOf(pod: PodInfo, classes: ReadonlyMap<string, strin
 }
 
 /**
- * Each container and sidecar gets its own request. An init container reuses the requests of containers that start after
- * it, and all init containers share one more request for their largest shortfall.
+ * Plans the device requests for one resource. Each container and sidecar gets its own request. An init container reuses
+ * the requests of containers that start after it, and all init containers share one more request for their largest
+ * shortfall.
  */
 function planResource(wanted: readonly ExtendedRequest[]) {
   const requestOf = ({ container, position }: ExtendedRequest, count: number): Request => ({

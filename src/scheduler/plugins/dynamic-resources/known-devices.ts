@@ -73,7 +73,10 @@ export class KnownDevices implements DeviceView {
   /** `#counted` and `#promised` are keyed by claim UID. */
   readonly #counted = new Map<string, AllocationResult>();
   readonly #promised = new Map<string, Promised>();
-  /** Promises that wait only for the informer to show their new claim. Any change of a claim checks them again. */
+  /**
+   * The decided allocations that only wait for the informer to show their new claim. Any change of a claim checks them
+   * again.
+   */
   readonly #unseen = new Set<Promised>();
   #awaited: Promise<void> | undefined;
 
@@ -248,13 +251,19 @@ export class KnownDevices implements DeviceView {
     }
   }
 
-  /** Removes the pod from the promise, because its reservation is stored or its placement was abandoned. */
+  /**
+   * Removes the pod from the consumers of the claim's promised allocation, because its reservation is stored or its
+   * placement was abandoned.
+   */
   withdraw(claim: ResourceClaim, { uid }: PodInfo): void {
     const promised = this.#promised.get(uidOf(claim));
     if (promised?.consumers.delete(uid)) this.#settle(promised);
   }
 
-  /** Drops a promise once it has no consumers or open writes, and the informer has caught up with it. */
+  /**
+   * Forgets a promised allocation once it has no consumers or open writes, and the informer has caught up with its
+   * claim.
+   */
   #settle(promised: Promised): void {
     const { claim, allocation, consumers, open } = promised;
     if (consumers.size > 0 || open > 0 || this.#promised.get(uidOf(claim)) !== promised) return;
@@ -262,8 +271,8 @@ export class KnownDevices implements DeviceView {
     const shown = claims.get(keyOf(claim));
     const isShown = shown !== undefined && uidOf(shown) === uidOf(claim);
     if ((isShown ? revisionOf(shown) : claims.revision) < revisionOf(claim)) {
-      // Check this promise again on any claim change, because the informer never shows a new claim that is deleted
-      // before a relist.
+      // Check this promised allocation again on any claim change, because the informer never shows a new claim that is
+      // deleted before a relist.
       if (!isShown) this.#unseen.add(promised);
       return;
     }

@@ -20,7 +20,10 @@ export interface PodClaims {
   readonly waiting: readonly ResourceClaim[];
 }
 
-/** `namespaceLabels` are the labels of the pod's namespace. */
+/**
+ * Returns the pod's claims, or the reason why it cannot be scheduled. `namespaceLabels` are the labels of the pod's
+ * namespace.
+ */
 export function readClaims(pod: PodInfo, view: DeviceView, namespaceLabels: Labels | undefined): PodClaims | string {
   if (!view.isKnown) return 'ResourceClaims, ResourceSlices and DeviceClasses (resource.k8s.io/v1) are not known yet';
   const allocated: ResourceClaim[] = [];

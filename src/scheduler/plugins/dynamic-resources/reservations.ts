@@ -86,7 +86,7 @@ export class Reservations {
   }
 
   /**
-   * Resolves when the pod may be bound.
+   * Writes the reservations to the pod's claims, and resolves when the pod may be bound.
    *
    * @throws Error
    */

@@ -163,8 +163,8 @@ function push<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
 }
 
 /**
- * Returns a key that is equal for the same value and type. A device may omit the attribute's domain if it is the
- * driver's name.
+ * Returns a key for the device's value of the constraint's attribute, equal for the same value and type. A device may
+ * omit the attribute's domain if it is the driver's name.
  */
 function attributeOf({ device, slice }: Offered, constraint: DeviceConstraint): string | undefined {
   const name = constraint.matchAttribute || constraint.distinctAttribute || '';

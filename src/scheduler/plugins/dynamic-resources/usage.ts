@@ -6,7 +6,7 @@ import type { AllocationResult, DeviceRequestAllocationResult } from '../../../a
 import { deviceId } from '../../../api/meta/device-taints.ts';
 import { parseQuantity } from '../../../api/meta/quantity.ts';
 
-/** Devices are named `driver/pool/device`. */
+/** A read-only view of device usage. Device IDs are `driver/pool/device`. */
 export interface UsageView {
   /** Whether a claim holds the whole device. */
   isTaken(id: string): boolean;

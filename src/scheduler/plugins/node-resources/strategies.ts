@@ -17,7 +17,7 @@ export interface ScoringStrategy {
   readonly requestedToCapacityRatio?: { readonly shape: readonly ShapePoint[] } | undefined;
 }
 
-/** `utilization` in percent, ascending from point to point; `score` from 0 to 10. */
+/** A point of a scoring curve. `utilization` is in percent and ascends from point to point; `score` is from 0 to 10. */
 export interface ShapePoint {
   readonly utilization: number;
   readonly score: number;

@@ -16,7 +16,7 @@ interface Wanted {
   readonly missing: ReadonlyMap<string, Refusal>;
 }
 
-/** If `view` is undefined, claims are ignored. */
+/** Creates the NodeVolumeLimits plugin. If `view` is undefined, claims are ignored. */
 export function nodeVolumeLimits(view: VolumeView | undefined): Plugin {
   return definePlugin<Wanted>({
     name: 'NodeVolumeLimits',

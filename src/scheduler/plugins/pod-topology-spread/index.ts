@@ -16,7 +16,7 @@ const noDomain = finalRefusal("node(s) didn't match pod topology spread constrai
 
 export type DefaultConstraint = Pick<SpreadConstraint, 'topologyKey' | 'maxSkew'> & { readonly isHard?: boolean };
 
-/** Kubernetes' `System` defaults. */
+/** The constraints of the `System` defaulting type, which apply unless the profile lists its own. */
 export const systemDefaults: readonly DefaultConstraint[] = [
   { topologyKey: 'topology.kubernetes.io/zone', maxSkew: 3 },
   { topologyKey: 'kubernetes.io/hostname', maxSkew: 5 },
@@ -45,8 +45,8 @@ interface ScoreState {
 const outside = -1;
 
 /**
- * `defaults` apply to pods without constraints of their own, and spread the pods of the same controller or the same
- * Services.
+ * Creates the PodTopologySpread plugin. `defaults` apply to pods without constraints of their own, and spread the pods
+ * of the same controller or the same Services.
  */
 export function podTopologySpread(defaults: readonly DefaultConstraint[] = systemDefaults): Plugin {
   const isSystem = defaults === systemDefaults;

@@ -13,9 +13,9 @@ function largestVolume({ capacity, maximumVolumeSize = capacity }: CSIStorageCap
 }
 
 /**
- * `known` holds the capacities of the claim's class. A driver that reports no capacity is assumed to have enough.
- * `beside` holds the pod's other claims for the same driver. Their sizes are added only for the local driver, the only
- * one known not to overcommit.
+ * Whether the driver has the capacity to provision the claim for this node. `known` holds the capacities of the claim's
+ * class. A driver without `storageCapacity` is assumed to have enough. `beside` holds the pod's other claims for the
+ * same driver. Their sizes are added only for the local driver, the only one known not to overcommit.
  */
 export function hasRoom(
   claim: PersistentVolumeClaim,

@@ -8,7 +8,7 @@ const inUse = refusal(
   'node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use by another pod',
 );
 
-/** If `volumes` is undefined, claims are ignored. */
+/** Creates the VolumeRestrictions plugin. If `volumes` is undefined, claims are ignored. */
 export function volumeRestrictions(volumes: VolumeView | undefined): Plugin {
   const exclusiveOf = ({ namespace, shape }: PodInfo): readonly string[] =>
     shape.claims

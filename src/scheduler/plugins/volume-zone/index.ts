@@ -22,7 +22,10 @@ interface Place {
   readonly values: readonly string[];
 }
 
-/** If `volumes` is undefined, claims are ignored. VolumeBinding reports invalid claims. */
+/**
+ * Creates the VolumeZone plugin. If `volumes` is undefined, claims are ignored. Invalid claims are left for
+ * VolumeBinding to report.
+ */
 export function volumeZone(volumes: VolumeView | undefined): Plugin {
   return definePlugin<readonly Place[]>({
     name: 'VolumeZone',
