@@ -276,7 +276,7 @@ it('empties and removes a terminating namespace', async () => {
   expect((await client.list(resources.pods)).items).toEqual([]);
 });
 
-it('runs DaemonSets, StatefulSets, Jobs and CronJobs until their status reports completion', async () => {
+it('runs a DaemonSet, a StatefulSet, a Job and a CronJob until each reports the expected status', async () => {
   const app = { app: 'x' };
   const template = (restartPolicy?: string) => ({
     metadata: { labels: app },

@@ -26,7 +26,7 @@ test('rejects disabling only part of a combined controller', () => {
   expect(selectControllers(['*', '-csrsigning', '-csrapproving', '-csrcleaner']).disabled).toContain('certificates');
 });
 
-test('every controller can be disabled, except those that replace API server tasks or CSI sidecars', () => {
+test('an empty selection disables every controller except those that kube-controller-manager does not include', () => {
   const { disabled } = selectControllers([]);
   expect(controllerNames.filter((name) => !disabled.includes(name))).toEqual([
     'custom-resource-definitions',

@@ -14,7 +14,7 @@ function setUp(isPressed: boolean) {
   return { state, held, add, pass };
 }
 
-test('an idle scheduler sends a report at once', () => {
+test('an idle scheduler immediately reports why a pod is pending', () => {
   const { state, add } = setUp(false);
   add('a');
   expect(state.told).toEqual(['a']);

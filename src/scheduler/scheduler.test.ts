@@ -83,7 +83,7 @@ test('an unschedulable pod reports the reason, and is bound when a node joins', 
   );
 });
 
-test('the later of two unschedulable reasons wins, even if the first status write is slow', async () => {
+test("the pod's status shows the later of two unschedulable reasons, even if the first status write is slow", async () => {
   const client = new FakeApiClient();
   await join(client, node('small', '1'));
   const first = Promise.withResolvers<void>();

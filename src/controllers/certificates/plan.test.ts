@@ -77,7 +77,7 @@ describe('planRequest', () => {
   });
 });
 
-test('isOver is true an hour after a decision, after a day without one, or when the certificate has expired', () => {
+test('isOver is true an hour after approval, after a day without a decision, or once the issued certificate has expired', () => {
   const at = (hours: number) => Date.parse('2026-01-01T00:00:00Z') + hours * 3_600_000;
   expect(isOver(request({}, 'Approved'), undefined, at(0.9))).toBe(false);
   expect(isOver(request({}, 'Approved'), undefined, at(1.1))).toBe(true);

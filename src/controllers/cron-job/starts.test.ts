@@ -26,7 +26,7 @@ describe('nextStart', () => {
     expect(starts(text, zone, after, expected.length)).toEqual(expected);
   });
 
-  it('skips times that a daylight saving change skips, and repeats those it repeats', () => {
+  it('skips local times that a daylight saving change skips, and is due twice at times that it repeats', () => {
     expect(starts('30 2 * * *', 'Europe/Berlin', '2026-03-28T12:00:00Z')).toEqual(['2026-03-30T00:30']);
     expect(starts('30 2 * * *', 'Europe/Berlin', '2026-10-24T12:00:00Z', 2)).toEqual([
       '2026-10-25T00:30',

@@ -202,7 +202,7 @@ describe('planDeployment', () => {
     expect(world.settle()).toBe('v1:0 v2:10');
   });
 
-  it('stops a rollout whose new pods never become available, and reports the deadline', () => {
+  it('stalls a rollout whose new pods never become available, and reports ProgressDeadlineExceeded', () => {
     const world = rolled(4, { strategy: strategy(1, 0), progressDeadlineSeconds: 60 });
     world.image('bad');
     for (let i = 0; i < 30; i++) world.turn(0);
@@ -323,7 +323,7 @@ describe('planDeployment', () => {
     expect(world.sizes()).toBe('v3:0 v4:0 v5:1');
   });
 
-  it('hashes differently for another template or collision count, but ignores key order', () => {
+  it('computes a different template hash for another template or collision count, but not for another key order', () => {
     const { template } = deploymentOf('web', 1).spec!;
     const reordered = { spec: template.spec, metadata: { labels: { 'pod-template-hash': 'x', app: 'web' } } };
     expect(templateHash(reordered, 0)).toBe(templateHash(template, 0));

@@ -75,7 +75,7 @@ it.each([
   expect(isEvicted()).toBe(true);
 });
 
-it('carries toleration time across leaders, excluding time without a leader', async () => {
+it('carries the elapsed toleration time over to a new leader, without counting the time without a leader', async () => {
   seedClaim(60);
   seedRule();
   for (const expected of [false, false, true]) {

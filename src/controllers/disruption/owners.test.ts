@@ -65,7 +65,7 @@ it('allows no disruptions for a custom controller without a scale, and reports w
   });
 });
 
-it('follows a ReplicaSet that is scaled up but gets no new pods', async () => {
+it('updates the budget when a ReplicaSet is scaled up but gets no new pods', async () => {
   const t = await setUp();
   await t.protect(await t.client.create(resources.replicaSets, { ...replicaSetOf('web', 3), metadata: key } as never));
   await poll(t.status).toMatchObject({ disruptionsAllowed: 1 });

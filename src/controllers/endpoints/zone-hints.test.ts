@@ -64,7 +64,7 @@ describe('withZoneHints', () => {
     expect(hints(zones, shares)).toBe(expected);
   });
 
-  it('never overloads an endpoint by more than a fifth, and gives each ready one a zone', () => {
+  it("keeps each endpoint's traffic within 20 % above the average, and gives each ready endpoint a zone", () => {
     for (const zones of ['aaaaaaaaaab', 'aaabbbccc', 'abbbbbbbbbbbbbbbc', 'cccccccccc']) {
       const shares = new Map([
         ['a', 0.2],

@@ -53,7 +53,7 @@ it.each([true, false])(
   },
 );
 
-it('removes its finalizer again after a second foreground deletion', async () => {
+it('removes the foregroundDeletion finalizer again when the same object is deleted a second time', async () => {
   const t = await started();
   await t.create(configMaps, 'default/owner');
   await t.client.patch(configMaps, keyAt('default/owner'), 'merge', hold);

@@ -95,7 +95,7 @@ it('collects other kinds while a built-in kind cannot be listed', async () => {
   expect(await t.read(configMaps, 'default/dependent')).toBeDefined();
 });
 
-it('finishes a deletion without list requests in a master with working caches', async () => {
+it('finishes a foreground deletion without list requests when it runs in a master with working caches', async () => {
   const t = await setUp(true);
   await t.create(secrets, 'default/dependent', referenceTo(await t.create(configMaps, 'default/owner')));
   t.start();

@@ -103,7 +103,7 @@ it('scales up immediately on high usage, and down after the stabilization window
   expect(replicasOf()).toBe(1);
 });
 
-it('carries the scale-down window across leaders, excluding time without a leader', async () => {
+it('carries the scale-down stabilization window over to a new leader, without counting the time without a leader', async () => {
   const { client, next, replicasOf, changeLeader } = await start({ p0: '100m', p1: '100m' });
   client.seed(resources.deployments, deploymentOf('web', 2));
   for (const pod of podsOf(2)) client.seed(resources.pods, pod);
@@ -176,7 +176,7 @@ it('scales up from zero even if the status write after the scale-down failed', a
   expect(replicasOf()).toBe(2);
 });
 
-it('reports missing metrics once and changes nothing else', async () => {
+it('reports missing metrics once, keeps the replicas, and writes nothing in the next evaluation', async () => {
   const { client, next, replicasOf, reasonOf, events } = await start({});
   client.seed(resources.deployments, deploymentOf('web', 1));
   client.seed(resources.pods, podsOf(1)[0]!);

@@ -283,7 +283,7 @@ describe('behavior', () => {
     expect(condition(plan, 'AbleToScale')?.reason).toBe('ScaleUpStabilized');
   });
 
-  it('has a tolerance for each direction', () => {
+  it('applies the configured tolerance to both scale-ups and scale-downs', () => {
     const size = (wanted: number, tolerance: string) => {
       const behavior = { scaleUp: { ...up, tolerance }, scaleDown: { ...down, tolerance } };
       return sizeOf(run(wanted, behavior), 10);

@@ -62,7 +62,7 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])('counts every success once under random
 let h: Harness | undefined;
 afterEach(() => h?.stop());
 
-it('removes the tracking finalizer from the pods of a deleted Job, and deletes a finished Job after its TTL', async () => {
+it('removes the tracking finalizer from the pods of a deleted Job, and deletes a finished Job whose TTL has expired', async () => {
   h = harness();
   const { client } = h;
   void jobController(h.context).run();

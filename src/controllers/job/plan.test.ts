@@ -83,7 +83,7 @@ describe('planJob', () => {
     expect(ended.status.completionTime).toBeDefined();
   });
 
-  it('backs off after each failure, and beyond backoffLimit fails the Job and its running pods', () => {
+  it('backs off after failures and, once backoffLimit is exceeded, fails the Job and deletes its running pods', () => {
     const failures = [pod('Failed', { endedMs: nowMs - 5_000 }), pod('Failed', { endedMs: nowMs - 30_000 })];
     expect(plan(jobOf(), ...failures)).toMatchObject({ create: [], requeueAfterMs: 15_000 });
     const running = pod('Running');

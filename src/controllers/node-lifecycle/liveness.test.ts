@@ -52,7 +52,7 @@ it('detects a dead node even if every heartbeat poll waits for a frozen master',
   expect([...new Leader(3).run(60_000, dieAt(20_000, 1), 2_000).lostAtMs]).toEqual([[0, 32_000]]);
 });
 
-it('does not count the stalls of the leader, during which heartbeats wait unread', () => {
+it("does not count the leader's stalls as silence, because heartbeats then wait unread", () => {
   const leader = new Leader(3).run(20_000, healthy).run(35_000, () => 20_000, 4_500);
   expect(leader.run(60_000, healthy).lostAtMs.size).toBe(0);
 });
@@ -62,7 +62,7 @@ it('declares no node lost while the only master that receives its heartbeats sta
   expect(new Leader(3).run(60_000, onlyByFollower).lostAtMs.size).toBe(0);
 });
 
-it('waits while agents keep reconnecting after a restart of all masters, and then finds the dead one', () => {
+it('extends the grace period while agents keep reconnecting after a restart of all masters, and then detects the dead node', () => {
   const reconnecting = (node: number, nowMs: number) => (node > 0 && nowMs >= 15_000 + node * 100 ? nowMs : never);
   expect([...new Leader(1_000).run(200_000, reconnecting).lostAtMs]).toEqual([[0, 124_000]]);
 });

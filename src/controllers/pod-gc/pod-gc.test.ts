@@ -96,12 +96,12 @@ it('continues the wait for the agent of a deleted node under a new leader', asyn
   await expectTerminatingFor(50);
 });
 
-it('waits for the agent if no leader saw the deletion of its node', async () => {
+it("waits for the agent if no leader saw the deletion of the pod's Node", async () => {
   await changeLeader(seedDatabase);
   await expectTerminatingFor(70);
 });
 
-it('waits for the agent if an earlier leader marked the pod but did not delete it', async () => {
+it('waits for the agent if an earlier leader set DisruptionTarget on the pod but did not delete it', async () => {
   await changeLeader(() => {
     seedDatabase();
     h.client.change<Pod>(resources.pods, { namespace: 'default', name: 'db-0' }, ({ status }) => {
@@ -129,7 +129,7 @@ it('waits for the agent of a node that is deleted before its first report', asyn
   await expectTerminatingFor(70);
 });
 
-it('does not take a node for lost because its predecessor was, even if the node cache is late', async () => {
+it('does not treat a node as lost because an earlier node of that name was, even if the node cache is stale', async () => {
   h.client.seed(resources.nodes, nodeOf('n1', 'Unknown'));
   await h.client.idle();
   h.client.remove(resources.nodes, { name: 'n1' });

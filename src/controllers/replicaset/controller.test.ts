@@ -53,7 +53,7 @@ describe('replicaSetController', () => {
     expect(creates()).toBe(3);
   });
 
-  it('stops creating pods for large ReplicaSets at 2,000 uncached ones, but still serves a small ReplicaSet', async () => {
+  it('stops creating pods for large ReplicaSets while 2,000 created pods are not cached yet, but still creates those of a small one', async () => {
     start();
     await h.client.idle();
     h.client.holdWatches(resources.pods);

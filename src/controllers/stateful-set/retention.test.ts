@@ -129,7 +129,7 @@ it('adopts nothing for a set whose deletion the cache does not show yet', async 
   expect(h.client.all<Pod>(resources.pods)[0]?.metadata).not.toHaveProperty('deletionTimestamp');
 });
 
-it('keeps the claims of scaled-down ordinals too when the policy becomes Retain', async () => {
+it('removes the owner from all claims, including those of scaled-down ordinals, when the policy becomes Retain', async () => {
   await create(policy('Delete', 'Retain'));
   await change({ replicas: 1 });
   h.client.remove(resources.pods, { ...key, name: 'db-1' });

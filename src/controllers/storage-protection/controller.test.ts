@@ -74,20 +74,23 @@ it("removes a claim's finalizer when a relist shows that its pod was replaced by
   expect(h.client.all(claims)).toEqual([]);
 });
 
-it.each(['list', 'update'])('keeps a claim while a request to %s fails, and tries again', async (failing) => {
-  await h.context.informers.of(pods).synced;
-  await run();
-  h.client.intercept = ({ verb }) => {
-    if (verb === failing) throw new ApiError('ServiceUnavailable', 'no leader');
-  };
-  seedDeletedClaim();
-  await h.client.idle(5);
-  expect(h.client.all(claims)).toHaveLength(1);
-  h.client.intercept = undefined;
-  clock.advance(5_000);
-  await h.client.idle(5);
-  expect(h.client.all(claims)).toEqual([]);
-});
+it.each(['list', 'update'])(
+  'keeps a deleted claim while %s requests fail, and removes it on a later retry',
+  async (failing) => {
+    await h.context.informers.of(pods).synced;
+    await run();
+    h.client.intercept = ({ verb }) => {
+      if (verb === failing) throw new ApiError('ServiceUnavailable', 'no leader');
+    };
+    seedDeletedClaim();
+    await h.client.idle(5);
+    expect(h.client.all(claims)).toHaveLength(1);
+    h.client.intercept = undefined;
+    clock.advance(5_000);
+    await h.client.idle(5);
+    expect(h.client.all(claims)).toEqual([]);
+  },
+);
 
 it.each([
   [claims, key, 'kubernetes.io/pvc-protection'],

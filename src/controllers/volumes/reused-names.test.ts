@@ -57,7 +57,7 @@ describe('the attacher', () => {
   });
   const seedVolume = () => seed(volumes, { metadata: { name: 'disk' }, spec: { csi, accessModes: ['ReadWriteOnce'] } });
 
-  it('does not attach for a VolumeAttachment that is gone, because nothing would detach', async () => {
+  it('does not attach a volume for a VolumeAttachment that is gone, because nothing would detach it', async () => {
     seedVolume();
     await replace(attachments, attachment(), attachment());
     h.client.remove(attachments, { name: 'link' });

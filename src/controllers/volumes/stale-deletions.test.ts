@@ -106,7 +106,7 @@ const changeContent = (change: (content: VolumeSnapshotContent) => void) =>
   client.change<VolumeSnapshotContent>(contents, { name: 'kept' }, change);
 const retainContent = () => changeContent(({ spec }) => void Object.assign(spec, { deletionPolicy: 'Retain' }));
 
-it('keeps the data of a deleted snapshot content that was set to Retain', async () => {
+it('keeps the data of a deleted VolumeSnapshotContent that was set to Retain while the cache is stale', async () => {
   const metadata = { deletionTimestamp, annotations: { [snapshotAnnotations.beingDeleted]: 'yes' } };
   for (const name of ['kept', 'unwanted']) client.seed(contents, contentOf(name, metadata));
   await freezeCache(contents);
@@ -138,7 +138,7 @@ async function replaceContent(): Promise<void> {
 it.each<[string, () => unknown]>([
   ['was set to Retain', retainContent],
   ['was created again for another snapshot', replaceContent],
-])('does not delete a content with its snapshot if it %s', async (_, change) => {
+])('does not delete a VolumeSnapshotContent with its snapshot if it %s', async (_, change) => {
   seedDeletedSnapshots();
   await freezeCache(contents);
   await change();

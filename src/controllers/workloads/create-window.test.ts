@@ -23,7 +23,7 @@ function start() {
   return { window, woken, create, see };
 }
 
-it('holds large requests back until the cache shows earlier pods, and lets small ones pass', async () => {
+it('delays large create requests until the cache shows earlier pods, and admits small ones', async () => {
   const { window, woken, create, see } = start();
   await create(100, 7);
   expect([window.admits('large', 50), window.admits('small', 3)]).toEqual([false, true]);

@@ -43,6 +43,6 @@ test('pods count while they are being created', async () => {
   expect(budget.room('b', bytes)).toBe(200);
 });
 
-test('large pods are created a few at a time', () => {
+test('limits large pods to a few per reconcile', () => {
   expect(budgetFor(1e6).budget.room('a', 2 << 20)).toBe(4);
 });

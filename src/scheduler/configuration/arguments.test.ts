@@ -114,7 +114,7 @@ test.each([
   expect(() => cluster({}, name, args)).toThrow(message);
 });
 
-test('without DynamicResources, a DeviceClass serves no extended resource', () => {
+test('with DynamicResources disabled, a DeviceClass does not provide its extended resource', () => {
   const profiles = [{ plugins: { multiPoint: { disabled: [{ name: 'DynamicResources' }] } } }];
   const whole = { apiVersion: 'kubescheduler.config.k8s.io/v1', kind: 'KubeSchedulerConfiguration', profiles };
   const make = readConfiguration(writeYaml(whole), 'scheduler.yaml', (message) => expect.fail(message));

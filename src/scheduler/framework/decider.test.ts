@@ -99,7 +99,7 @@ test('nodeSelector and required affinity must both hold', () => {
   });
 });
 
-test('host ports: a port in use rejects the node, unless the protocol or address differs', () => {
+test('host ports: a port in use on all addresses rejects the node, unless the protocol differs', () => {
   const port = (hostPort: number, extra = {}): Partial<PodSpec> => ({
     containers: [{ name: 'c', ports: [{ containerPort: 80, hostPort, ...extra }] }],
   });

@@ -75,7 +75,7 @@ const figures = compared.flatMap(({ name, theirs, ours }) =>
   })),
 );
 
-test.each(figures)("$name: the mean $what is as low as kube-scheduler's", ({ ours, theirs }) => {
+test.each(figures)("$name: the mean $what exceeds kube-scheduler's by at most 1 percent", ({ ours, theirs }) => {
   expect(ours).toBeLessThanOrEqual(theirs * tolerated);
 });
 

@@ -37,7 +37,7 @@ function outcome(one: PersistentVolume, world: Partial<AttachmentWorld>): string
   return parts.join(', ');
 }
 
-it('attaches a volume to the nodes of its pods, to one only unless it can be shared', () => {
+it('attaches a shareable volume to every node with a pod that uses it, and any other volume to only one', () => {
   const pods = [pod('a'), pod('b'), pod('c', 'Succeeded')];
   expect(outcome(volume('ReadWriteMany'), { pods })).toBe('attach a, attach b');
   expect(outcome(volume('ReadWriteOnce'), { pods })).toBe('attach a, blocked on-b');

@@ -61,30 +61,40 @@ afterEach(() => h.stop());
 it.each([
   [grpcStatus.notFound, 'DataMissing'],
   [grpcStatus.failedPrecondition, 'DiskMissing'],
-])('differences are reported, nothing is deleted, and data that returns is noticed (%i)', async (code, problem) => {
-  const storage = new FakeStorage();
-  const disk = [onDisk('kept', 'renamed'), onDisk('orphan')];
-  storage.answers.ListVolumes = () => ({ entries: disk.map((volume) => ({ volume })) });
-  storage.answers.ControllerGetVolume = FakeStorage.refuse(code, 'not here');
-  h.client.seed(resources.csiNodes, { metadata: { name: 'a' }, spec: { drivers: [{ name: localDriver }] } } as object);
-  for (const name of ['kept', 'lost']) h.client.seed(resources.persistentVolumes, volumeOf(name));
-  h.client.seed(resources.persistentVolumeClaims, { metadata: { namespace: 'shop', name: 'lost', uid: 'claim-lost' } });
-  void volumeInventoryController(h.context, storage.call).run();
+])(
+  'reports orphans and missing data, deletes nothing, and notices data that returns (gRPC code %i)',
+  async (code, problem) => {
+    const storage = new FakeStorage();
+    const disk = [onDisk('kept', 'renamed'), onDisk('orphan')];
+    storage.answers.ListVolumes = () => ({ entries: disk.map((volume) => ({ volume })) });
+    storage.answers.ControllerGetVolume = FakeStorage.refuse(code, 'not here');
+    h.client.seed(resources.csiNodes, {
+      metadata: { name: 'a' },
+      spec: { drivers: [{ name: localDriver }] },
+    } as object);
+    for (const name of ['kept', 'lost']) h.client.seed(resources.persistentVolumes, volumeOf(name));
+    h.client.seed(resources.persistentVolumeClaims, {
+      metadata: { namespace: 'shop', name: 'lost', uid: 'claim-lost' },
+    });
+    void volumeInventoryController(h.context, storage.call).run();
 
-  const problems = () => h.client.all<PersistentVolume>(resources.persistentVolumes).map(dataProblemOf);
-  const event = () => h.client.all<Event>(resources.events).find(({ reason }) => reason === `Volume${problem}`);
-  await h.client.until(() => event() !== undefined);
-  expect(event()?.involvedObject).toMatchObject({ namespace: 'shop', name: 'lost' });
-  expect(problems()).toEqual([undefined, problem]);
-  const claim = { namespace: 'shop', name: 'orphan' };
-  expect(h.client.all<CSINode>(resources.csiNodes).flatMap(orphansOf)).toMatchObject([{ handle: 'id-orphan', claim }]);
+    const problems = () => h.client.all<PersistentVolume>(resources.persistentVolumes).map(dataProblemOf);
+    const event = () => h.client.all<Event>(resources.events).find(({ reason }) => reason === `Volume${problem}`);
+    await h.client.until(() => event() !== undefined);
+    expect(event()?.involvedObject).toMatchObject({ namespace: 'shop', name: 'lost' });
+    expect(problems()).toEqual([undefined, problem]);
+    const claim = { namespace: 'shop', name: 'orphan' };
+    expect(h.client.all<CSINode>(resources.csiNodes).flatMap(orphansOf)).toMatchObject([
+      { handle: 'id-orphan', claim },
+    ]);
 
-  disk.push(onDisk('lost'));
-  await h.client.patch(resources.csiNodes, { name: 'a' }, 'merge', { metadata: { labels: { touched: 'yes' } } });
-  await h.client.until(() => problems()[1] === undefined);
-  expect(storage.calls.find(({ method }) => method === 'ControllerModifyVolume')?.request).toMatchObject({
-    volumeId: 'id-kept',
-    mutableParameters: { 'csi.storage.k8s.io/pvc/name': 'kept' },
-  });
-  expect(storage.methods).not.toContain('DeleteVolume');
-});
+    disk.push(onDisk('lost'));
+    await h.client.patch(resources.csiNodes, { name: 'a' }, 'merge', { metadata: { labels: { touched: 'yes' } } });
+    await h.client.until(() => problems()[1] === undefined);
+    expect(storage.calls.find(({ method }) => method === 'ControllerModifyVolume')?.request).toMatchObject({
+      volumeId: 'id-kept',
+      mutableParameters: { 'csi.storage.k8s.io/pvc/name': 'kept' },
+    });
+    expect(storage.methods).not.toContain('DeleteVolume');
+  },
+);

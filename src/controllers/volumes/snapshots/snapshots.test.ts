@@ -83,7 +83,7 @@ function start(): void {
   void snapshotterController(h.context, storage.call).run();
 }
 
-it("takes a snapshot on its volume's node with the default class, and deletes it with its object", async () => {
+it("takes a snapshot on its volume's node with the default class, and deletes it when the VolumeSnapshot is deleted", async () => {
   h.client.seed(snapshotResources.classes, classOf());
   h.client.seed(snapshotResources.classes, classOf({ metadata: { name: 'other' }, driver: 'other.example.com' }));
   start();

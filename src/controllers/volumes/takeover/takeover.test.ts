@@ -99,7 +99,7 @@ it('a new leader restarts the wait for a revoked volume lease to expire', async 
   await h.client.until(() => record().state === 'free');
 });
 
-it('does nothing while no node is Ready', async () => {
+it('does not revoke a volume lease while no node is Ready', async () => {
   lose('a', 'b');
   await h.client.idle();
   expect(record().state).toBe('open');

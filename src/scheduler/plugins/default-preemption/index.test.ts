@@ -32,7 +32,7 @@ test('leaves the cluster state unchanged', () => {
   expect([...world.cluster.node('a')!.pods.keys()].sort()).toEqual(['default/one', 'default/two']);
 });
 
-test('avoids victims that a disruption budget protects, unless there is no alternative', () => {
+test('avoids a victim whose disruption budget allows no disruption, even in favor of a higher-priority victim', () => {
   const world = new TestCluster({ a: {}, b: {} })
     .running('a', { ...small('guarded'), ...asking('2'), labels: { app: 'db' } })
     .running('b', { ...small('free', 5), ...asking('2') });

@@ -18,7 +18,7 @@ test('LeastAllocated prefers the emptiest node, and MostAllocated the fullest th
   expect(choice({ type: 'MostAllocated' })).toBe('full');
 });
 
-test('RequestedToCapacityRatio follows its shape', () => {
+test('RequestedToCapacityRatio prefers the node whose utilization scores highest on the configured curve', () => {
   const shape = [
     { utilization: 0, score: 0 },
     { utilization: 50, score: 10 },

@@ -66,7 +66,7 @@ test('rejects a node without the topology label and reports the reason', () => {
   );
 });
 
-test('ScheduleAnyway prefers the emptier domain, regardless of free capacity in the other domain', () => {
+test('ScheduleAnyway prefers the domain with fewer matching pods, even if the other domain has an empty node', () => {
   const world = new TestCluster({ ...zones(), c: { labels: { zone: '1' } } }).running('a', {}, {}, {});
   const soft = spread({ whenUnsatisfiable: 'ScheduleAnyway' });
   for (let i = 0; i < 3; i++) expect(world.place(soft)).toBe('b');
