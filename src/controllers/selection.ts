@@ -95,7 +95,7 @@ export function selectControllers(items: readonly string[]): Selection {
     const on = parts.filter((part) => isOn([name, ...namesIn(part)]));
     if (on.length > 0 && on.length < parts.length) {
       const does = parts.map((part) => namesIn(part)[0]).join(', ');
-      throw new Error(`one loop, "${name}", implements ${does}: switch on all of them or none`);
+      throw new Error(`the controller "${name}" combines ${does}: enable all of them or none`);
     }
     return on.length > 0 ? [] : [name];
   });

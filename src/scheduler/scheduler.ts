@@ -283,7 +283,7 @@ class Scheduler {
   #extenderFailed(pod: PodInfo, error: Error): void {
     if (this.#context.signal.aborted) return;
     this.#core.queue.retry(pod);
-    this.#logger.warn({ pod: pod.key, error: error.message }, 'an extender failed, will ask again');
+    this.#logger.warn({ pod: pod.key, error: error.message }, 'an extender failed, will retry');
     this.#held.add(pod.key, () => this.#reportUnschedulable(pod, error.message, '', 'SchedulerError'));
   }
 

@@ -64,8 +64,14 @@ export function daemonSetController(context: ControllerContext): Runnable {
   function reportFinished(daemonSet: DaemonSet, pod: Pod): void {
     const where = `${pod.metadata?.name} on node ${nodeOf(pod)}`;
     if (pod.status?.phase === 'Failed')
-      loop.recorder.record(daemonSet, 'Warning', 'FailedDaemonPod', `Pod ${where} has failed and is replaced`);
-    else loop.recorder.record(daemonSet, 'Normal', 'SucceededDaemonPod', `Pod ${where} has ended and is replaced`);
+      loop.recorder.record(daemonSet, 'Warning', 'FailedDaemonPod', `Pod ${where} has failed and will be deleted`);
+    else
+      loop.recorder.record(
+        daemonSet,
+        'Normal',
+        'SucceededDaemonPod',
+        `Pod ${where} has exited successfully and will be deleted`,
+      );
   }
 }
 

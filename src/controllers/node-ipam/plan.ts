@@ -20,7 +20,7 @@ const maxSearched = 65_536n;
  */
 export function parseCidr(cidr: string): Range {
   const block = parseBlock(cidr);
-  if (!block) throw new Error(`"${cidr}" is not a range of addresses`);
+  if (!block) throw new Error(`"${cidr}" is not a valid CIDR`);
   const { family, bits, address } = block;
   const size = 1n << BigInt((family === 4 ? 32 : 128) - bits);
   const first = addressToBigint(address);

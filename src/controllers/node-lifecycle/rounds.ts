@@ -54,7 +54,10 @@ export class Rounds {
       try {
         await this.#join();
       } catch (error) {
-        logger.warn({ error: String(error) }, 'cannot query node heartbeats: no node is marked as lost');
+        logger.warn(
+          { error: String(error) },
+          'cannot query node heartbeats; no further node is marked as lost until a retry succeeds',
+        );
       }
       await delay(clock, roundMs, signal);
     }

@@ -95,7 +95,7 @@ export function volumeCapacityController(context: ControllerContext, call: CallD
       else if (!isSame(there, now))
         await gone(client.update(resources.csiStorageCapacities, { ...there, ...now, metadata: there.metadata }));
     } catch (error) {
-      logger.debug({ err: error, segments }, 'cannot get the storage capacity; will retry');
+      logger.debug({ err: error, segments }, 'cannot get or publish the storage capacity; will retry');
     }
     return name!;
   }

@@ -123,7 +123,9 @@ export function checkArguments(
   onUnknown: (message: string) => void,
 ): void {
   if (!Object.hasOwn(argumentFields, plugin)) {
-    onUnknown(`${file}: ${plugin} takes no arguments in this version: they do nothing`);
+    onUnknown(
+      `${file}: the arguments of ${plugin} are ignored: this version has no plugin of that name that takes arguments`,
+    );
     return;
   }
   const where = `${file}: arguments of ${plugin}`;
@@ -131,13 +133,13 @@ export function checkArguments(
   const { filterTimeout, bindingTimeout } = checkFields(args, fields, { file: where, folder: '', onUnknown });
   if (plugin === 'DynamicResources' && filterTimeout !== undefined && !(timeoutMsOf(String(filterTimeout)) >= 0))
     throw new ConfigError(
-      `${where}: filterTimeout is ${JSON.stringify(filterTimeout)}, but must be a time such as 10s`,
+      `${where}: filterTimeout is ${JSON.stringify(filterTimeout)}, but must be a duration such as 10s`,
     );
   if (plugin !== 'DynamicResources' || bindingTimeout === undefined) return;
   const seconds = timeoutMsOf(String(bindingTimeout)) / 1_000;
   if (!(seconds >= 1 && seconds <= maxTimeoutSeconds))
     throw new ConfigError(
-      `${where}: bindingTimeout is ${JSON.stringify(bindingTimeout)}, but must be a time from 1s to ${maxTimeoutSeconds / 3_600}h`,
+      `${where}: bindingTimeout is ${JSON.stringify(bindingTimeout)}, but must be a duration from 1s to ${maxTimeoutSeconds / 3_600}h`,
     );
 }
 

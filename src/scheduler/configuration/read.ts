@@ -93,13 +93,15 @@ function makeProfile(
   for (const { enabled = [] } of Object.values(sets)) {
     const stranger = enabled.find(({ name }) => !names.has(name));
     if (stranger) {
-      throw new ConfigError(`${file}: there is no plugin "${stranger.name}"; there are ${[...names].join(', ')}`);
+      throw new ConfigError(
+        `${file}: there is no plugin "${stranger.name}"; the available plugins are ${[...names].join(', ')}`,
+      );
     }
   }
   const plugins = known
     .map((one) => configured(one, sets))
     .map(({ plugin, weight }) => ({ plugin: extenders?.bindThrough(plugin) ?? plugin, weight }));
-  if (!plugins.some(({ plugin }) => plugin.compare)) throw new ConfigError(`${file}: no plugin is left for queueSort`);
+  if (!plugins.some(({ plugin }) => plugin.compare)) throw new ConfigError(`${file}: no queueSort plugin is enabled`);
   return {
     schedulerName,
     plugins,

@@ -85,7 +85,7 @@ export function checkExtenders(extenders: readonly ExtenderConfiguration[], file
     if (tlsConfig?.insecure)
       fail('.tlsConfig.insecure: certificates are always checked; specify the CA with caFile or caData');
     if (httpTimeout !== undefined && !(timeoutMsOf(httpTimeout) > 0))
-      fail(`.httpTimeout is ${JSON.stringify(httpTimeout)}, but must be a time such as 500ms or 5s`);
+      fail(`.httpTimeout is ${JSON.stringify(httpTimeout)}, but must be a positive duration such as 500ms or 5s`);
   }
   if (extenders.filter(({ bindVerb }) => bindVerb).length > 1)
     throw new ConfigError(`${file}: only one of the extenders can have a bindVerb`);

@@ -96,7 +96,8 @@ class Inventory {
         await this.#compare(csiNode, node);
         return { requeueAfterMs: lookAgainMs };
       },
-      failed: async (err) => this.#context.logger.debug({ err, node }, 'cannot list the volumes of a node; will retry'),
+      failed: async (err) =>
+        this.#context.logger.debug({ err, node }, 'cannot check the volumes on a node; will retry'),
     });
   }
 

@@ -74,7 +74,7 @@ function copyOf(key: string, driver: string, { claims, volumes, drivers }: Conte
   const volume = volumes.get(original?.spec?.volumeName ?? '');
   const csi = volume?.spec?.csi;
   if (original?.status?.phase !== 'Bound' || !csi)
-    throw new Error(`cannot clone claim "${name}": it is not bound to a CSI volume yet`);
+    throw new Error(`cannot clone claim "${name}": it does not exist or is not bound to a CSI volume`);
   if (csi.driver !== driver)
     throw new Error(`the volume of claim "${name}" belongs to another driver, "${csi.driver}"`);
   return {
@@ -116,14 +116,15 @@ function misfitOf(
   { metadata, spec, status }: VolumeSnapshotContent,
   driver: string,
 ): string | undefined {
-  if (!status?.snapshotHandle) return 'no longer exists';
+  if (!status?.snapshotHandle) return 'has no snapshot handle in its VolumeSnapshotContent';
   if (spec.driver !== driver) return `belongs to driver "${spec.driver}", but the claim's class uses "${driver}"`;
   const bytes = unitValue(claimSize(claim));
-  if (bytes < (status.restoreSize ?? 0)) return `needs ${status.restoreSize} bytes, and the claim asks for ${bytes}`;
+  if (bytes < (status.restoreSize ?? 0))
+    return `needs ${status.restoreSize} bytes, but the claim requests only ${bytes}`;
   const { volumeMode = 'Filesystem' } = claim.spec ?? {};
   const isOther = spec.sourceVolumeMode !== undefined && spec.sourceVolumeMode !== volumeMode;
   if (isOther && metadata?.annotations?.[modeChange] !== 'true')
-    return `was taken from a volume with volumeMode ${spec.sourceVolumeMode}, and the claim wants ${volumeMode}`;
+    return `was taken from a volume with volumeMode ${spec.sourceVolumeMode}, but the claim requests ${volumeMode}`;
   return undefined;
 }
 

@@ -17,7 +17,7 @@ export function planPlaces(
   const selected = metadata?.annotations?.[volumeAnnotations.selectedNode];
   if (selected !== undefined) {
     const own = places.find(({ node }) => node === selected);
-    if (!own) throw new Error(`the driver is not registered on the pod's node "${selected}"`);
+    if (!own) throw new Error(`the driver is not registered on the claim's selected node "${selected}"`);
     // Other nodes with the same topology can serve the request too.
     const isAlike = ({ segments }: DriverPlace) => JSON.stringify(segments) === JSON.stringify(own.segments);
     return [own, ...places.filter((place) => place !== own && isAlike(place))];

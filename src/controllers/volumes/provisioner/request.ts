@@ -194,7 +194,8 @@ export function filledSecretRef(
   const fill = (text: string) =>
     text.replace(/\$\{([^}]*)\}/g, (whole, place: string) => {
       const value = find(place);
-      if (value === undefined) throw new Error(`unknown placeholder "${whole}" in the ${of} secret of the class`);
+      if (value === undefined)
+        throw new Error(`cannot resolve the placeholder "${whole}" in the ${of} secret parameters of the class`);
       return value;
     });
   return { name: fill(name), namespace: fill(namespace) };

@@ -109,7 +109,7 @@ class Takeover {
       attached: own.map(({ spec }) => spec.source.persistentVolumeName ?? ''),
     });
     if (step.do !== 'nothing' && step.do !== 'wait')
-      this.#context.logger.info({ node: name, step: step.do }, 'taking over the volumes of a lost node');
+      this.#context.logger.info({ node: name, step: step.do }, "carrying out a step of a node's volume takeover");
     switch (step.do) {
       case 'nothing':
         return undefined;

@@ -94,7 +94,7 @@ export class Reservations {
     const { pod } = placement;
     const reservation = this.#reserved.get(pod.uid);
     if (!reservation) return;
-    if (reservation === 'gone') throw new Error('another pod has taken its devices');
+    if (reservation === 'gone') throw new Error("the pod's devices are no longer available on the chosen node");
     try {
       await this.deleteLeftovers(pod);
       await this.#createExtended(pod, reservation);

@@ -67,7 +67,7 @@ export function volumeBinding(options: VolumeBindingOptions): Plugin {
     async preBind({ pod, nodeName }) {
       const choice = choices.get(pod.key);
       if (!choice || !volumeBinder) return;
-      if (choice === 'gone') throw new Error('another pod has taken its volumes');
+      if (choice === 'gone') throw new Error("the pod's volumes are no longer available on the chosen node");
       const { given, toMake } = choice;
       const { known, client } = volumeBinder;
       const giving = given.map(({ claim, volume }) =>
