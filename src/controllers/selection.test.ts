@@ -22,7 +22,7 @@ test('controllers that Kubernetes disables by default must be named explicitly',
 });
 
 test('rejects disabling only part of a combined controller', () => {
-  expect(() => selectControllers(['*', '-csrsigning'])).toThrow('one loop, "certificates", implements');
+  expect(() => selectControllers(['*', '-csrsigning'])).toThrow('the controller "certificates" combines');
   expect(selectControllers(['*', '-csrsigning', '-csrapproving', '-csrcleaner']).disabled).toContain('certificates');
 });
 

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { definitionOf, specOf } from '../../api/custom-resources/testing.ts';
 import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
 import type { KubernetesObject, TypedObject } from '../../api/types.ts';
@@ -8,7 +8,9 @@ import { InformerSet } from '../../client/informer-set.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { silentLogger } from '../../lib/logger.ts';
 import { customResourceDefinitions } from '../shared/custom-resources.ts';
+import { harness } from '../testing/harness.ts';
 import { customResourceDefinitionController } from './controller.ts';
+import { cleanupFinalizer } from './plan.ts';
 
 const things = { group: 'example.com', version: 'v1', resource: 'things' };
 const key = { name: 'things.example.com' };
@@ -31,4 +33,19 @@ it('deletes custom resources with their definition, even if it serves no version
   await client.delete(customResourceDefinitions, key);
   await expect.poll(() => client.get(customResourceDefinitions, key).catch(({ reason }) => reason)).toBe('NotFound');
   stop.abort();
+});
+
+it('reports a lower bound when more objects remain than fit in one page', async () => {
+  const { client, context, stop } = harness();
+  onTestFinished(stop);
+  const { metadata, spec } = definitionOf(specOf({}));
+  const deleted = { ...metadata, deletionTimestamp: '2026-01-01T00:00:00Z', finalizers: [cleanupFinalizer] };
+  const status = { acceptedNames: spec.names, conditions: [{ type: 'Established', status: 'True' }] };
+  client.seed(customResourceDefinitions, { metadata: deleted, spec, status } as TypedObject);
+  for (let index = 0; index < 501; index++)
+    client.seed(things, { metadata: { namespace: 'default', name: `t${index}`, finalizers: ['example.com/hold'] } });
+  void customResourceDefinitionController(context).run();
+  const stored = () => client.find<CustomResourceDefinition & TypedObject>(customResourceDefinitions, key);
+  const message = () => stored()?.status?.conditions?.find(({ type }) => type === 'Terminating')?.message;
+  await expect.poll(message, { timeout: 60_000 }).toMatch(/: at least \d+ left$/);
 });

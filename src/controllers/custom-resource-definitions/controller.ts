@@ -99,7 +99,7 @@ export function customResourceDefinitionController(context: ControllerContext): 
       type: 'Terminating',
       status: 'True',
       reason: 'InstanceDeletionInProgress',
-      message: `CustomResource deletion is in progress: ${left} left`,
+      message: `CustomResource deletion is in progress: ${left >= pageSize ? 'at least ' : ''}${left} left`,
     };
     const next = withCondition(conditions, condition, clock.nowMs());
     if (next !== conditions)

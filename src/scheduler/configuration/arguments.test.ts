@@ -102,8 +102,8 @@ test.each([
     { hardPodAffinityWeight: 101 },
     'hardPodAffinityWeight is 101, but must be a whole number from 0',
   ],
-  ['DynamicResources', { filterTimeout: 'soon' }, 'filterTimeout is "soon", but must be a time'],
-  ['DynamicResources', { bindingTimeout: '10ms' }, 'bindingTimeout is "10ms", but must be a time from 1s'],
+  ['DynamicResources', { filterTimeout: 'soon' }, 'filterTimeout is "soon", but must be a duration'],
+  ['DynamicResources', { bindingTimeout: '10ms' }, 'bindingTimeout is "10ms", but must be a duration from 1s'],
   [
     'NodeAffinity',
     { addedAffinity: { requiredDuringSchedulingIgnoredDuringExecution: {} } },

@@ -238,6 +238,7 @@ class Provisioner {
       return [];
     }
     const there = this.#drivers.places(driver).filter((place) => node === undefined || place.node === node);
+    if (there.length === 0 && node === undefined) throw new Error(`driver "${driver}" is not registered on any node`);
     if (there.length === 0) throw new Error(`the source data is on node "${node}", where the driver is not registered`);
     const places = planPlaces(claim, storageClass, there);
     const isLocal = plugin.has(PluginCan.VOLUME_ACCESSIBILITY_CONSTRAINTS);

@@ -109,6 +109,16 @@ it('deletes the volume of a claim that was deleted before the driver responded',
   expect(volumes()).toEqual([]);
 });
 
+it('reports that a cleanup fails because the driver is no longer registered on any node', async () => {
+  storage.answers.CreateVolume = FakeStorage.refuse(4, 'too late');
+  start({ [volumeAnnotations.selectedNode]: 'a' });
+  await h.client.until(() => events().some((event) => event.includes('too late')));
+  for (const name of ['a', 'b']) h.client.remove(resources.csiNodes, { name });
+  await h.client.delete(resources.persistentVolumeClaims, { namespace: 'default', name: 'data' });
+  const failure = () => events().find((event) => event.startsWith('ProvisioningCleanupFailed'));
+  await expect.poll(failure, { timeout: 60_000 }).toMatch(/is not (registered on any|available on any suitable) node$/);
+});
+
 it('deletes a volume that an earlier leader created for a since-deleted claim', async () => {
   const going = { finalizers: [makingFinalizer], deletionTimestamp: new Date().toISOString() };
   start({ [volumeAnnotations.selectedNode]: 'a' }, storage.call, going);

@@ -159,7 +159,7 @@ export function withDefaultFsType(storageClass: StorageClass, { spec }: Persiste
 /**
  * Returns the class's Secret reference for the operation `of`, with placeholders filled from the claim.
  *
- * @throws Error for an unknown placeholder
+ * @throws Error for a placeholder that cannot be resolved
  */
 export function secretRef(
   parameters: Readonly<Record<string, string>>,
