@@ -1,7 +1,7 @@
 /** Lets readers wait until an informer's cache has every change up to a revision. */
 import type { Clock } from '../lib/clock.ts';
 
-/** The pause before another bookmark is requested, if the last one was too old. */
+/** The pause before another bookmark is requested, if the last list or bookmark did not reach a waiter's revision. */
 const bookmarkRetryMs = 2;
 
 /**
@@ -21,7 +21,7 @@ export class CacheProgress {
   #isFailing = false;
   #sendBookmark: (() => void) | undefined;
   #isRequested = false;
-  /** One entry per waiting worker. */
+  /** The pending calls of {@link reach}. */
   #waiters: { readonly revision: number; readonly resolve: (state: CacheState) => void }[] = [];
 
   constructor(clock: Clock, hasBookmarksOnDemand: boolean) {

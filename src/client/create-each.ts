@@ -3,7 +3,8 @@ const growth = 8;
 
 /**
  * Implements `createCopies` with one create per copy, in batches of 1, 8, 64 and so on, so that an exhausted quota does
- * not receive a flood of requests. After a failure, the remaining copies fail with the same reason and are not sent.
+ * not receive a flood of requests. After a batch in which a create fails, the remaining copies are not sent and fail
+ * with that create's reason.
  */
 export async function createEach<T>(create: () => Promise<T>, count: number): Promise<PromiseSettledResult<T>[]> {
   const results: PromiseSettledResult<T>[] = [];

@@ -56,7 +56,10 @@ export function parseDiscovery(list: GroupDiscoveryList): DiscoveredResource[] {
   );
 }
 
-/** `get` fetches a path with an Accept header, such as `HttpClient.raw`. */
+/**
+ * Fetches the resources that the server serves. `get` is a function, such as `HttpClient.raw`, that fetches a path with
+ * the given Accept header.
+ */
 export async function discover(get: (path: string, accept: string) => Promise<string>): Promise<DiscoveredResource[]> {
   const [core, groups] = await Promise.all([get('/api', accept), get('/apis', accept)]);
   return [core, groups].flatMap((text) => parseDiscovery(JSON.parse(text) as GroupDiscoveryList));

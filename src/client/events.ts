@@ -1,6 +1,6 @@
 /**
- * Writes core/v1 Events. A repeat (same object, reason and message) increments the `count` of the existing event.
- * Recording never fails or blocks: an event that overflows the queue or cannot be written is dropped and logged.
+ * Writes core/v1 Events. A repeat (same object, type, reason and message) increments the `count` of the existing event.
+ * Recording never fails or blocks: an event that overflows the queue or cannot be written is dropped.
  */
 
 import type { Event, ObjectReference } from '../api/generated/types/core-v1.ts';
@@ -29,12 +29,12 @@ const updateBurst = 25;
 const updateIntervalMs = 60_000;
 /** The number of distinct events kept for aggregation. The least recently used events are evicted. */
 const maxRemembered = 4_096;
-/** The limits of unwritten events, for delayed and for immediate ones. Further events are dropped. */
+/** The limits of unwritten events, for delayed (normal) and for immediate ones. Further events are dropped. */
 const maxPending = { delayed: 25_000, prompt: 5_000 };
 const defaultDelayMs = 500;
 /** The longest delay of a normal event, even if events keep arriving. */
 const maxDelayMs = 15_000;
-/** The limit of delayed normal events, each under 1 KiB. Reaching it flushes them all. */
+/** The limit of normal events that are being delayed. Reaching it starts writing them all. */
 const maxWaiting = 20_000;
 /** The limit of concurrent writes of normal events. */
 const writtenAtOnce = 32;
@@ -83,7 +83,7 @@ interface Remembered {
   firstMs: number;
   lastMs: number;
   count: number;
-  /** The latest message, if several events were combined. */
+  /** The message of the latest occurrence. It changes only if similar events are combined. */
   message: string;
   /** The rate limiter's state, in monotonic time. Each update advances it by one interval; see {@link updateBurst}. */
   updatesUntilMs: number;
@@ -139,7 +139,7 @@ export class EventRecorder {
     const pace = this.#paceOf(entry);
     if (this.#pending[pace] >= maxPending[pace]) {
       const dropped = ++this.#dropped;
-      // Logs only at powers of two, so that logging does not add to the overload.
+      // Logs only when the number of dropped events is a power of two, so that logging does not add to the overload.
       if ((dropped & (dropped - 1)) === 0)
         this.#options.logger.warn(
           { reason, object: metadata?.name, dropped },
@@ -166,7 +166,10 @@ export class EventRecorder {
     return type === 'Normal' && this.#options.delayMs !== 0 ? 'delayed' : 'prompt';
   }
 
-  /** Whether to combine this event with similar ones. Otherwise a workload of 1,000 pods would have 1,000 events. */
+  /**
+   * Whether to combine this event with others that differ only in their message. Without that, a workload that creates
+   * 1,000 pods would have 1,000 events.
+   */
   #isOneOfMany(about: string, message: string): boolean {
     const nowMs = this.#clock.monotonicMs();
     const similar = this.#similar.get(about);

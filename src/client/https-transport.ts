@@ -18,14 +18,14 @@ const httpsPort = 443;
 export const connectTimeoutMs = 10_000;
 /** The limit of connections for requests. Further requests wait for a free connection, up to their own deadline. */
 export const maxSockets = 64;
-/** The equivalent of {@link maxSockets} for streams. */
+/** The limit of connections for streams, such as watches. */
 const maxStreams = 4_096;
 /**
  * The idle time before TCP keep-alive probes start on a stream. The stream then fails about 10 s later if its peer has
  * lost power, or at once if the address has moved to another host.
  */
 const streamKeepAliveMs = 2_000;
-/** A larger response is refused. */
+/** The size limit of a response body that is read whole. A larger body fails the request. */
 const maxResponseBytes = 256 * 1024 * 1024;
 
 export interface HttpRequest {
@@ -51,7 +51,9 @@ export class HttpsTransport {
   readonly #agent: Agent;
   /** Streams have a separate pool: they stay open for hours, and one watch per kind would exhaust the request pool. */
   readonly #streamAgent: Agent;
-  /** Shared by all connections, because parsing the key and certificates costs more than connecting. */
+  /**
+   * The TLS context, which all connections share because parsing the key and certificates costs more than connecting.
+   */
   #tls: { readonly credentials: Credentials; readonly secureContext: SecureContext } | undefined;
   /** Incremented whenever the client certificate changes. */
   #generation = 0;

@@ -14,7 +14,7 @@ export interface InformerSetOptions {
   readonly client: ApiClient;
   readonly signal: AbortSignal;
   readonly logger: Logger;
-  /** Guards the informers' handlers and the loops that process their objects. */
+  /** Passed to every informer, and used by {@link InformerSet.guardFor}; see {@link ObjectGuard}. */
   readonly guard?: ObjectGuard | undefined;
   readonly clock?: Clock | undefined;
   /** See the informer option of the same name. */

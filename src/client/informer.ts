@@ -75,7 +75,7 @@ export class Informer<T extends TypedObject> {
   /** The next replay, which accepts more handlers until it starts. */
   #nextReplay: { readonly handlers: InformerHandler<T>[]; readonly done: Promise<boolean> } | undefined;
   #resourceVersion = '';
-  /** `#resourceVersion` as a number, cached because it is read on every change of other resources. */
+  /** `#resourceVersion` as a number, cached because callers read {@link revision} often. */
   #revision = 0;
   #hasSynced = false;
   #hasEnded = false;
@@ -86,7 +86,10 @@ export class Informer<T extends TypedObject> {
   /** Whether a list may reuse cached objects whose revision is unchanged. */
   #trustsCache = false;
   #guard: LoopGuard | undefined;
-  /** For each quarantined object, the last state that handlers saw, if any. */
+  /**
+   * For each quarantined object with a change that was withheld from the handlers: the last state that they saw, if
+   * any.
+   */
   readonly #withheld = new Map<string, T | undefined>();
 
   constructor(options: InformerOptions<T>) {
@@ -195,8 +198,9 @@ export class Informer<T extends TypedObject> {
   }
 
   /**
-   * Marks the resource as optional, for a kind that older API servers lack. If it cannot be listed (404, or 403 because
-   * their roles do not name it), the cache counts as synced and empty until a later list succeeds.
+   * Marks the resource as optional, for a kind that older API servers lack. If the list fails with 404, or with 403
+   * because an older cluster's roles do not name the resource, the cache counts as synced and empty until a later list
+   * succeeds.
    */
   optional(): this {
     this.#isOptional = true;

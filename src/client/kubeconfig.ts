@@ -1,5 +1,6 @@
 /**
- * Reads and merges kubeconfigs by the rules of client-go. A setting that is not supported is an error, never ignored.
+ * Reads and merges kubeconfigs by the rules of client-go. Impersonation and `proxy-url` are not supported, and are
+ * errors. So are `auth-provider`, `username` and `password`, unless the user also has supported credentials.
  */
 
 import { existsSync, readFileSync } from 'node:fs';
@@ -13,12 +14,12 @@ import type { CredentialSource, Credentials } from './credentials/source.ts';
 export interface ClusterAccess {
   /** `https://host:port`, without a trailing slash. */
   readonly server: string;
-  /** The CA certificates in PEM format. If absent, the system's CAs are used. */
+  /** The CA certificates in PEM format. If absent, the default CAs of Node.js are used. */
   readonly ca?: string | undefined;
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
   readonly token?: string | undefined;
-  /** For credentials that change. Requests then use these instead of `cert`, `key` and `token`. */
+  /** The source of credentials that can change. If it is set, requests use it instead of `cert`, `key` and `token`. */
   readonly credentials?: CredentialSource | undefined;
   /** Name to expect in the server's certificate instead of the host. */
   readonly serverName?: string | undefined;

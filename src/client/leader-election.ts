@@ -88,7 +88,7 @@ export class LeaderElection implements Election {
   /** The latest attempt to acquire or renew. It keeps running after its caller stops waiting. */
   #attempt: Promise<boolean> = Promise.resolve(false);
 
-  /** @throws RangeError for timings that would allow two leaders */
+  /** @throws RangeError for invalid timings, such as those that would allow two leaders */
   constructor(options: LeaderElectionOptions) {
     this.#options = options;
     this.#times = options.times ?? defaultElectionTimes;

@@ -30,13 +30,13 @@ import type {
 
 /** Every master's certificate includes this name. */
 const serverName = 'kubernetes';
-/** A master that failed a request is skipped for this long. */
+/** A master that was unreachable or unavailable is skipped for this long. */
 const restMs = 2_000;
 /** A silent master is skipped for longer, because every request to it wastes seconds. */
 const silentSkipMs = 15_000;
 const probeTimeoutMs = 3_000;
 const secondProbeTimeoutMs = 1_000;
-/** Error codes that mean that the connection was never established. */
+/** Error codes that are taken to mean that the connection was never established. */
 const neverArrived = new Set(['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ENOTFOUND', 'EAI_AGAIN', 'ETIMEDOUT']);
 
 interface Server {
@@ -62,12 +62,15 @@ export class MastersClient implements ApiClient {
     this.#given = this.#serverOf(new HttpClient(access, options));
   }
 
-  /** The known, reachable masters, as `host:port`. */
+  /** The masters in use, as `host:port`. Each was reachable when it was added. */
   get masters(): string[] {
     return [...this.#masters.keys()];
   }
 
-  /** Replaces the set of masters with the reachable ones in `slices`, and closes the connections to all others. */
+  /**
+   * Replaces the set of masters with those in `slices`, leaving out new masters that cannot be reached. Closes the
+   * connections to the masters that are removed.
+   */
   async follow(slices: readonly EndpointSlice[]): Promise<void> {
     const wanted = new Set(slices.flatMap(addressesOf));
     const ready = new Set(slices.map(withReadyEndpoints).flatMap(addressesOf));

@@ -27,7 +27,10 @@ interface Index<T> {
   readonly keysByValue: Map<string, Keys>;
 }
 
-/** A single key is stored as a string: most values, such as a UID, match only one object, and a Set takes 400 bytes. */
+/**
+ * A single key is stored as a string: most values, such as a UID, match only one object, and a Set takes much more
+ * memory.
+ */
 type Keys = string | Set<string>;
 
 export class ObjectCache<T extends TypedObject> {

@@ -22,7 +22,7 @@ export interface ObjectGuard {
   isHeld(work: Work): boolean;
   /** Called whenever any object is released, until the signal aborts. */
   onRelease(listener: () => void, signal: AbortSignal): void;
-  /** `run` and `runSync` return or throw whatever `task` does. */
+  /** `run` and `runSync` call `task`, and return its result or throw its error. */
   run<R>(work: Work, task: () => Promise<R>): Promise<R>;
   runSync<R>(work: Work, task: () => R): R;
 }

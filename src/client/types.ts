@@ -1,6 +1,7 @@
 /**
  * The API client interface. Leader loops use the in-process implementation (`src/apiserver/local-client.ts`); the CLI
- * and others use HTTP (`src/client/http-client.ts`). Every failure is an `ApiError`.
+ * and others use HTTP (`src/client/http-client.ts`). A failed request rejects with an `ApiError`, unless the caller
+ * aborted it.
  */
 
 import type { Event, PodCondition } from '../api/generated/types/core-v1.ts';
@@ -92,15 +93,15 @@ export interface DeleteOptions {
 }
 
 /**
- * Writes made in one event loop turn share one Raft round trip, so issue them together (`Promise.all`) and not one by
- * one in a loop. Objects returned by `list` and `watch` may be shared with other readers, so copy them before changing
- * them.
+ * The calls of the Kubernetes API. Concurrent writes can share one Raft round trip, so issue them together
+ * (`Promise.all`) and not one by one in a loop. Objects returned by `list` and `watch` may be shared with other
+ * readers, so copy them before changing them.
  */
 export interface ApiClient {
   get<T extends TypedObject>(resource: GroupVersionResource, key: ObjectKey, options?: GetOptions): Promise<T>;
   list<T extends TypedObject>(resource: GroupVersionResource, options?: ListOptions): Promise<ListResult<T>>;
   /**
-   * Yields events until `signal` aborts, the server closes the watch, or an ERROR event has been yielded. Pass the
+   * Yields events until `signal` aborts or the server closes the watch, which it does after an ERROR event. Pass the
    * `resourceVersion` of the preceding list.
    */
   watch<T extends TypedObject>(resource: GroupVersionResource, options: ListOptions): AsyncIterable<WatchEvent<T>>;

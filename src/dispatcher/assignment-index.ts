@@ -1,6 +1,6 @@
 /**
- * Indexes the pods bound to each node and, with reference counts, the Secrets and ConfigMaps that they need. A node is
- * then sent only the objects that it needs and their changes. No I/O.
+ * Indexes the pods bound to each node and, with reference counts, the objects that they need, such as Secrets and
+ * ConfigMaps. A node is then sent only the objects that it needs and their changes. No I/O.
  */
 
 import type { Pod } from '../api/generated/types/core-v1.ts';
@@ -62,7 +62,7 @@ export class AssignmentIndex {
     if (items.pods.size === 0) this.#nodes.delete(old.node);
   }
 
-  /** Notifies the nodes that need a changed Secret or ConfigMap. */
+  /** Calls `onTouched` for each node that needs the changed item, such as a Secret or ConfigMap. */
   referenceChanged(item: Item, onTouched: OnTouched): void {
     for (const node of this.#nodesByReference.get(item) ?? []) onTouched(node, item);
   }
@@ -78,7 +78,7 @@ export class AssignmentIndex {
     return items ? [...items.references.keys(), ...items.pods] : [];
   }
 
-  /** The node's projection items, and then the pods that refer to them. */
+  /** Returns the node's items for which `isProjectionItem` is true, followed by the pods that refer to them. */
   projectionsOf(node: string): Item[] {
     const items = this.#nodes.get(node);
     const projections = [...(items?.references.keys() ?? [])].filter(isProjectionItem);

@@ -97,8 +97,8 @@ export class AssignmentSender {
       bytes += size;
     }
     if (signal.aborted) return;
-    // Send no revision while changes are pending. They may be older, and an agent that resumed from this revision would
-    // miss them.
+    // Sends revision 0, which means none, while changes are pending. They may be older than the current revision, and
+    // an agent that resumed from it would miss them.
     const revision = this.#pending.size === 0 ? source.revision : 0;
     if (revision > 0) this.#sentRevision = revision;
     await send(changes, revision);

@@ -60,7 +60,9 @@ export class AssignmentSource {
   readonly #claims: Informer<PersistentVolumeClaim>;
   readonly #volumes: Informer<PersistentVolume>;
   readonly #nodes: Informer<Node>;
-  /** {@link revision} does not wait for LogPipelines, because a resuming agent is sent all of them anyway. */
+  /**
+   * {@link revision} does not wait for LogPipelines, because a resuming agent is sent all of its LogPipelines anyway.
+   */
   readonly #logPipelines: LogPipelineItems;
   readonly #projections: ProjectionItems;
   readonly #index = new AssignmentIndex();
@@ -73,7 +75,10 @@ export class AssignmentSource {
   readonly #encoded = new WeakMap<TypedObject, Uint8Array>();
   readonly #shelf = new BufferArena();
   readonly #informers: readonly Informer<TypedObject>[];
-  /** Informers that are currently listing. A deletion that a list discovers has no revision of its own. */
+  /**
+   * The informers that are currently listing. They are tracked because a deletion that a list discovers has no revision
+   * of its own.
+   */
   readonly #listing: Set<Informer<TypedObject>>;
   #completeAfter = 0;
   #listed: readonly Pod[] | undefined;
@@ -234,7 +239,7 @@ export class AssignmentSource {
     return Math.max(...this.#informers.map((informer) => informer.revision));
   }
 
-  /** Like {@link resolve}, for an agent that does not project certificates. */
+  /** Like {@link resolve}, for an older agent that cannot write projected trust bundles and pod certificates. */
   resolveForOlderAgent(node: string, item: Item): Uint8Array | undefined {
     if (isProjectionItem(item)) return undefined;
     if (!item.startsWith('pods/')) return this.resolve(node, item);
@@ -280,7 +285,10 @@ export class AssignmentSource {
     while (this.#pods.revision < revision && !signal.aborted) await delay(this.#options.clock, pollMs, signal);
   }
 
-  /** `known` lists the item resources under which the object is assigned to nodes. */
+  /**
+   * Returns a handler that notifies the nodes that need a changed object. `known` lists the resources under which the
+   * object's namespace and name form an item.
+   */
   #referenceHandler(...known: AssignedResource[]): InformerHandler<TypedObject> {
     const changed = (object: TypedObject): void => {
       this.#noteLists();
@@ -333,8 +341,8 @@ export class AssignmentSource {
   #touch(node: string, item: Item, revision: number): void {
     let log = this.#touched.get(node);
     if (!log) {
-      // At the limit, drop the change logs of all nodes, most of which have been deleted. Agents that resume from
-      // before this point get the full set.
+      // At the limit, drop the change logs of all nodes, because logs of deleted nodes accumulate. Agents that resume
+      // from before this point get the full set.
       if (this.#touched.size >= maxTouchedLogs) {
         this.#touched.clear();
         this.#completeAfter = Math.max(this.#completeAfter, ...this.#informers.map((informer) => informer.revision));

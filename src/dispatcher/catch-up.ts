@@ -11,7 +11,10 @@ import type { AssignmentSource } from './assignment-source.ts';
 import { maxCatchUpPods } from './limits.ts';
 import { type RetryOptions, retry } from './retry.ts';
 
-/** Only the revisions are needed. Decoding every pod for each new session would keep a master busy for too long. */
+/**
+ * Stands in for each listed pod with a stub that has only its revision. Decoding every pod for each new session would
+ * keep a master busy for too long.
+ */
 const onlyRevision = (revision: number) => ({
   apiVersion: 'v1',
   kind: 'Pod',
@@ -22,7 +25,7 @@ export class CatchUp {
   readonly #client: ApiClient;
   readonly #source: AssignmentSource;
   readonly #options: RetryOptions;
-  /** A read that has not started yet, so a caller that joins it sees everything committed before the call. */
+  /** The next read, which has not started yet. A caller that shares it sees everything committed before its call. */
   #next: Promise<void> | undefined;
   #running: Promise<unknown> = Promise.resolve();
 

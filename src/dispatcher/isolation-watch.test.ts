@@ -46,7 +46,10 @@ it('reports isolation once when linearizable reads keep failing, and again only 
   void watching;
 });
 
-/** Reads never return. Each step fires the pending timers once, as a turn of the event loop does. */
+/**
+ * Returns the number of steps of `stepMs` until isolation is reported, while no read returns. Each step fires the due
+ * timers once, as a turn of the event loop does.
+ */
 async function stepsUntilIsolated(stepMs: number, isBusy: boolean): Promise<number> {
   const client = new FakeApiClient();
   client.intercept = () => new Promise(() => undefined);

@@ -16,7 +16,10 @@ export interface IsolationWatchOptions {
   readonly signal: AbortSignal;
   /** Whether this master is overloaded, which extends the timeout. Defaults to false. */
   readonly isBusy?: (() => boolean) | undefined;
-  /** Called once per period of isolation, when no read has succeeded for {@link isolationMs}. */
+  /**
+   * Called once per period of isolation, when no read has succeeded for {@link isolationMs}, or for `busyIsolationMs`
+   * if this master is overloaded.
+   */
   onIsolated(): void;
   /** Called after each successful read. */
   onRead?(): void;

@@ -1,12 +1,15 @@
-/** Every bound and interval of the dispatcher, in one place. */
+/** The limits and intervals of the dispatcher. */
 
 /** The heartbeat interval sent to agents in Welcome. A node is considered dead after several missed heartbeats. */
 export const heartbeatIntervalMs = 2_000;
 /** The longest heartbeat interval that agents use in a large cluster (`pace.ts`). */
 export const maxHeartbeatIntervalMs = 20_000;
-/** A node counts as live if its last message is at most this old, which allows one lost heartbeat. */
+/** A node counts as live if its last message is at most this old: two heartbeat intervals. */
 export const heardWithinMs = 2 * heartbeatIntervalMs;
-/** One Assignments message holds at most this many changes and, unless a single object is larger, this many bytes. */
+/**
+ * One Assignments message holds at most `maxChunkChanges` changes. Its objects total at most `maxChunkBytes`, unless a
+ * single object is larger.
+ */
 export const maxChunkChanges = 100;
 export const maxChunkBytes = 256 * 1024;
 /** While this master has a backlog of changes, it waits up to this long to batch a node's changes into one message. */
@@ -32,7 +35,10 @@ export const maxCachedTrustQueries = 100;
  * How many of a pod's newest PodCertificateRequests are sent to its node. The node reads older ones through the API.
  */
 export const maxRequestsPerPod = 64;
-/** The maximum number of concurrent sessions. It exceeds the supported 5,000 nodes to allow for reconnects. */
+/**
+ * The maximum number of sessions on one master, and also of its network streams. It exceeds the supported 5,000 nodes
+ * to allow for reconnects.
+ */
 export const maxSessions = 12_000;
 /** How long a busy master asks agents to delay updates that are not urgent. */
 export const busyRestMs = 3_000;
@@ -40,7 +46,10 @@ export const busyRestMs = 3_000;
  * The interval at which a busy master writes the statuses of all its agents together, so that they share Raft rounds.
  */
 export const busyPaceMs = 100;
-/** A master is overloaded if its event loop was at least this busy in one of its last samples. */
+/**
+ * A master is overloaded if its event loop utilization reached `overloadedShare` in one of the last `overloadSamples`
+ * samples.
+ */
 export const overloadedShare = 0.8;
 export const overloadSamples = 5;
 export const overloadSampleMs = 1_000;
@@ -55,9 +64,12 @@ export const maxBatchUpdates = 5_000;
  * that revision, and a restarted master has no record of earlier changes.
  */
 export const bookmarkIntervalMs = 500;
-/** How often an idle session is sent the current revision. */
+/** How often an idle session is sent the current revision. Large clusters use a longer interval (`pace.ts`). */
 export const progressIntervalMs = 10_000;
-/** As with the kubelet, Leases are renewed at this interval and last four times as long. */
+/**
+ * As with the kubelet, Leases are renewed at this interval and last four times as long. Large clusters use a longer
+ * interval (`pace.ts`).
+ */
 export const leaseRenewIntervalMs = 10_000;
 export const leaseDurationSeconds = 40;
 /** A master that cannot read linearizably for this long disconnects its agents. */

@@ -1,6 +1,6 @@
 /**
- * Assigns LogPipelines and the Secrets that they name to nodes. Those in the system namespace go to all nodes, and
- * others to the nodes that run pods of their namespace.
+ * Assigns LogPipelines and the Secrets that they name to nodes. A pipeline in the system namespace or with the `events`
+ * source goes to all nodes, and any other to the nodes that run pods of its namespace.
  */
 import { isOnEveryNode } from '../api/log-pipelines/scope.ts';
 import { secretsOf } from '../api/log-pipelines/secret-texts.ts';
@@ -14,7 +14,10 @@ import { whenNotServed } from './not-served.ts';
 /** The maximum number of deleted items remembered for resuming agents. */
 const maxGone = 1_000;
 
-/** Called with the items to send to every node that has pods in `namespace`. */
+/**
+ * Called with the items to send to every node that has pods in `namespace`, or to all nodes if `namespace` is
+ * `logSystemNamespace`.
+ */
 export type OnChanged = (namespace: string, items: readonly Item[], revision: number) => void;
 
 type Stored = LogPipeline & TypedObject;

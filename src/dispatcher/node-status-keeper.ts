@@ -1,10 +1,10 @@
 /**
- * Keeps a Node's status equal to its agent's last report.
+ * Writes the status that a node's agent reports, and restores it when necessary.
  *
  * When no master has heard from a node for too long, the node lifecycle controller sets its conditions to Unknown. An
  * agent that was merely paused, or whose report was overwritten by that write, does not notice and has nothing new to
- * report. The master that holds its session therefore rewrites the last report whenever the Node is marked lost. It
- * never does so while the node is silent, because Unknown is then correct and the stream may be half-open.
+ * report. The master that holds its session therefore rewrites the last report when the Node is marked lost. It never
+ * does so while the node is silent, because Unknown is then correct and the stream may be half-open.
  */
 import type { Node, NodeStatus } from '../api/generated/types/core-v1.ts';
 import { ApiError, isReason } from '../api/status.ts';

@@ -6,8 +6,8 @@
 import { heartbeatIntervalMs, leaseRenewIntervalMs, maxHeartbeatIntervalMs, progressIntervalMs } from './limits.ts';
 
 /**
- * The heartbeat interval grows by `heartbeatIntervalMs` per this many nodes. That keeps a master at 100 heartbeats per
- * second until the interval reaches its limit.
+ * The heartbeat interval grows by `heartbeatIntervalMs` per this many nodes. That keeps the heartbeats of idle agents
+ * at no more than 100 per second in total, until the interval reaches its limit.
  */
 const nodesPerInterval = 200;
 /**

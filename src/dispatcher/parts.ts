@@ -134,7 +134,7 @@ function closeStreamsWhenIsolated(parts: DispatcherParts): void {
   });
 }
 
-/** Calls back every `intervalMs` until the signal aborts. */
+/** Calls `callback` every `intervalMs()` milliseconds until the signal aborts. */
 function repeat({ clock, signal }: DispatcherParts, intervalMs: () => number, callback: () => void): void {
   const again = (): void => {
     cancel = clock.setTimer(intervalMs(), again);

@@ -6,7 +6,7 @@
 import type { NodeStatus, PodStatus } from '../api/generated/types/core-v1.ts';
 import { isExtendedResource } from '../api/meta/extended-resources.ts';
 
-/** The reasons that the node lifecycle controller writes for a lost node, here and in Kubernetes. */
+/** The reasons that the node lifecycle controller writes for a lost node, in both Trimast and Kubernetes. */
 const lostReasons: ReadonlySet<string> = new Set(['NodeStatusUnknown', 'NodeStatusNeverUpdated']);
 
 /** Agents report these conditions only while they hold, so a report without them removes them. */

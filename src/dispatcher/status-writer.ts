@@ -210,7 +210,7 @@ function refuseIfFull(error: unknown): void {
     throw new ApiError('Forbidden', error.message);
 }
 
-/** Compares the phase first, because most reports differ in it. */
+/** Compares the phase first, which avoids the deep comparison when the phase has changed. */
 function isSameStatus(a: PodStatus, b: PodStatus | undefined): boolean {
   return a.phase === b?.phase && isDeepStrictEqual(a, b);
 }

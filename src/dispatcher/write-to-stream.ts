@@ -11,9 +11,9 @@ interface WritableCall<R> {
 }
 
 /**
- * Resolves when the stream can accept more or has closed.
+ * Writes the response. Resolves when the stream can accept more, or when the signal aborts.
  *
- * @throws DispatchError RESOURCE_EXHAUSTED if the agent has read nothing for too long
+ * @throws DispatchError RESOURCE_EXHAUSTED if the stream stays blocked for `stalledStreamMs`
  */
 export function writeToStream<R>(call: WritableCall<R>, response: R, clock: Clock, signal: AbortSignal): Promise<void> {
   if (signal.aborted || call.write(response)) return Promise.resolve();

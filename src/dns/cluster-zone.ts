@@ -42,7 +42,10 @@ export class ClusterZone {
     this.#zone = labelsOf(options.domain);
   }
 
-  /** Returns undefined if the name is not in the cluster's zone, in which case it should be forwarded. */
+  /**
+   * Returns undefined if the query should be forwarded: the name is neither in the cluster's zone nor the reverse name
+   * of a cluster address.
+   */
   lookUp(labels: Labels, type: number): ZoneAnswer | undefined {
     const inside = before(labels, this.#zone);
     if (inside) return this.#inZone(inside, type);

@@ -1,4 +1,4 @@
-/** All limits of the cluster DNS. */
+/** The limits and TTLs of the cluster DNS. */
 
 /** The TTL of cluster records and of negative responses, as in CoreDNS. */
 export const clusterTtlSeconds = 5;

@@ -1,7 +1,6 @@
 /**
- * Parses client queries: a header, one question, and optionally EDNS (RFC 1035, RFC 6891). Malformed queries are
- * refused. Packets that are not queries are dropped, so that the server sends no unsolicited responses. Pure, and never
- * throws on malformed input.
+ * Parses client queries: a header, one question, and optionally EDNS (RFC 1035, RFC 6891). Malformed queries get
+ * FORMERR. Packets that are responses, too short or too long are dropped. Pure, and never throws on malformed input.
  */
 import { maxQueryBytes, maxUdpBytes, plainUdpBytes } from './limits.ts';
 import { type Labels, readName, skipName } from './name.ts';

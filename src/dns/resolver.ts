@@ -1,6 +1,6 @@
 /**
- * Answers queries for cluster names from the index and forwards all others. Cluster responses are built synchronously.
- * Those that do not depend on the client are cached in encoded form until the cluster changes.
+ * Answers queries for cluster names from the index and forwards all others. UDP responses for cluster names with at
+ * most one answer record are cached in encoded form for trusted sources, until an object other than a pod changes.
  */
 
 import packet from 'dns-packet';

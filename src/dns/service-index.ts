@@ -30,7 +30,7 @@ export class ServiceIndex {
     return this.#view.complete;
   }
 
-  /** Increases with every applied change. */
+  /** The store revision that the view has reached. */
   get revision(): bigint {
     return this.#view.revision;
   }

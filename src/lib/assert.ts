@@ -1,4 +1,4 @@
-/** Thrown for a broken invariant, which is a bug. Callers must not recover from it; it terminates the process. */
+/** Thrown for a broken invariant, which is a bug and not a condition that callers should handle. */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';
 }

@@ -20,7 +20,10 @@ export const systemClock: Clock = {
 /** The clocks of healthy machines differ by less than this. */
 const maxSkewMs = 60_000;
 
-/** Whether the recorded time of a past event is in the future, which means that a clock was or is wrong. */
+/**
+ * Whether the recorded time of a past event is more than `maxSkewMs` in the future, which means that a clock was or is
+ * wrong.
+ */
 export function isFromFuture(recordedMs: number, nowMs: number): boolean {
   return recordedMs > nowMs + maxSkewMs;
 }

@@ -1,10 +1,7 @@
 /** Above this length, insertion sort is slower than the built-in sort. */
 const few = 16;
 
-/**
- * Like `items.sort(compare)`, but faster for short arrays: the built-in sort has a fixed cost of a kilobyte and a
- * microsecond.
- */
+/** Like `items.sort(compare)`, but faster for short arrays, for which the built-in sort's fixed cost dominates. */
 export function sortFew<T>(items: T[], compare: (a: T, b: T) => number): T[] {
   if (items.length > few) return items.sort(compare);
   for (let next = 1; next < items.length; next++) {

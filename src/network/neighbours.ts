@@ -5,7 +5,7 @@
  */
 import type { Node } from '../api/generated/types/core-v1.ts';
 
-/** The number of nodes that each node watches, and is watched by. */
+/** The number of nodes that each node watches, and is watched by, if the cluster has enough nodes. */
 export const watchedByEach = 3;
 
 export interface Neighbour {
@@ -51,7 +51,7 @@ export class Ring {
   }
 }
 
-/** FNV-1a with a final mix, so that names that differ by one digit are not adjacent in the ring. */
+/** FNV-1a with a final mix, so that names that differ by one digit are scattered over the ring. */
 function hash(name: string): number {
   let value = 0x811c9dc5;
   for (let i = 0; i < name.length; i++) value = Math.imul(value ^ name.charCodeAt(i), 0x01000193);

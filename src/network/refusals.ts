@@ -109,7 +109,8 @@ export class Refusals<T extends TypedObject> {
         else reasons.set(group[0]!, repeated);
       }
     };
-    // Of two objects that cannot be loaded together, the one that changed last is refused.
+    // Of two objects that cannot be loaded together, the one that was already refused stays refused. If neither was,
+    // the one that changed last is refused.
     const revisionOf = ({ metadata }: T) => Number(metadata?.resourceVersion ?? 0);
     const sorted = objects.toSorted((a, b) => revisionOf(a) - revisionOf(b));
     await add(sorted.filter((object) => !before.has(object)));

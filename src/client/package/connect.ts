@@ -23,7 +23,7 @@ import { findAccess } from './find-access.ts';
 import type { Kind } from './kinds.ts';
 import type { Cluster, ConnectOptions, InformerOptions, Informer as PublicInformer } from './types.ts';
 
-/** HTTP statuses that a retry cannot fix. */
+/** The HTTP statuses for which `informer()` fails instead of retrying. */
 const lastingStatuses = [400, 401, 403, 404, 405, 422];
 
 /**

@@ -1,6 +1,6 @@
 /**
- * The built-in kinds, each typed with its object type. For any other kind, including custom resources, write `{ group,
- * version, resource } as Kind<Type>`.
+ * Common built-in kinds, each typed with its object type. For any other kind, including custom resources, write `{
+ * group, version, resource } as Kind<Type>`.
  */
 import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
 import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from '../../api/generated/types/apps-v1.ts';

@@ -9,7 +9,8 @@ import { fileURLToPath } from 'node:url';
 const sources = new URL('../..', import.meta.url).href;
 
 /**
- * Synchronous: with a top-level await, CommonJS programs could not require the package.
+ * Loads the modules at `paths` and returns their exports. It is synchronous, because CommonJS programs could not
+ * require the package if it had a top-level await.
  *
  * @param {string} from the URL that `paths` are relative to
  * @param {string[]} paths

@@ -25,14 +25,20 @@ export interface ConnectOptions {
   readonly context?: string | undefined;
   /** The user agent in audit logs, and the default field manager. Default `trimast-client`. */
   readonly program?: string | undefined;
-  /** Called for failures that the client retries automatically, such as a broken watch. */
+  /**
+   * Called for failures that the client retries automatically, such as an informer's broken watch, and when an
+   * informer's handler throws.
+   */
   readonly onProblem?: ((message: string) => void) | undefined;
 }
 
 export type Selection = Pick<ListOptions, 'namespace' | 'labelSelector' | 'fieldSelector'>;
 export type ListQuery = Selection & Pick<ListOptions, 'resourceVersion' | 'limit' | 'continue' | 'signal'>;
 
-/** A connection to a cluster. Every failure is an `ApiError` with the Kubernetes Status. */
+/**
+ * A connection to a cluster. A failed request rejects with an `ApiError` that has the Kubernetes Status, unless the
+ * caller aborted it.
+ */
 export interface Cluster {
   /** Namespace of the kubeconfig's context. */
   readonly namespace: string;
@@ -45,7 +51,7 @@ export interface Cluster {
    */
   watch<T extends TypedObject>(kind: Kind<T>, query: ListQuery): AsyncIterable<WatchEvent<T>>;
   create<T extends TypedObject>(kind: Kind<T>, object: T): Promise<T>;
-  /** Bulk creation of one kind. Each object settles separately, in order. */
+  /** Creates many objects of one kind. Returns a separate result for each, in input order. */
   createMany<T extends TypedObject>(
     kind: Kind<T>,
     objects: readonly T[],

@@ -19,7 +19,10 @@ const maxNameLength = 1_000;
 /** The maximum number of failed nodes that one query may exclude. */
 const maxFailed = 100;
 
-/** An invalid report is logged and ignored, so that it does not interrupt the node's heartbeats. */
+/**
+ * Applies a node's report of added and removed blobs. An invalid report is only logged, so that it does not interrupt
+ * the node's heartbeats.
+ */
 export function takeReport(reporter: ContentReporter, report: ContentReport, logger: Logger): void {
   try {
     reporter.take({ first: report.first, added: digestsOf(report.added), removed: digestsOf(report.removed) });
@@ -45,9 +48,10 @@ export function takeImages(images: Pick<ImageIndex, 'take'>, known: readonly Kno
 }
 
 /**
- * `placeOf` returns the address of a node's agent, or undefined if it is unavailable.
+ * Chooses the node from which `receiver` should fetch a blob. `placeOf` returns the address of a node's agent, or
+ * undefined if that agent is unavailable.
  *
- * @throws DispatchError
+ * @throws DispatchError INVALID_ARGUMENT for an invalid request
  */
 export function findContent(
   content: ContentIndex,

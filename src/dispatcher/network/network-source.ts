@@ -89,7 +89,10 @@ export class NetworkSource {
     return Math.min(...[...this.#informers.values()].map((informer) => informer.revision));
   }
 
-  /** In this and the following methods, passing `node` limits pods to that node's scope. */
+  /**
+   * Calls `listener` for each changed item, until the returned function is called. In this and the following methods,
+   * passing `node` limits pods to that node's scope.
+   */
   subscribe(listener: NetworkListener, node?: string): () => void {
     if (node === undefined) {
       this.#listeners.add(listener);

@@ -82,7 +82,10 @@ export class PodScope {
     if (oldNode) for (const policy of policies) this.#count(policy, old!, -1);
   }
 
-  /** `announce` sends the policy itself: after the peers that it adds, and before those that it drops are removed. */
+  /**
+   * Updates a policy, or removes it if `object` is undefined. `announce` sends the policy itself. It is called after
+   * the policy's new peers are sent, and before its former peers are removed.
+   */
   setPolicy(item: Item, namespace: string, object: NetworkPolicy | undefined, announce: () => void): void {
     const old = this.#policies.row(namespace).get(item);
     const policy = object && compilePolicy(object);

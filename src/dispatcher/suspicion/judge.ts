@@ -2,8 +2,8 @@
 import type { Ring } from '../../network/neighbours.ts';
 
 /**
- * The number of a node's watchers (the neighbors that probe it) that must report it. If it has fewer watchers, all of
- * them must.
+ * The number of a node's watchers (the neighbors that probe it) that must report it as unreachable. If it has fewer
+ * watchers, all of them must.
  */
 const witnesses = 2;
 

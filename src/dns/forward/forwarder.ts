@@ -69,7 +69,7 @@ export class Forwarder {
 
   /**
    * Returns the full response to `query`, which the caller may still have to truncate. A cached response is returned
-   * synchronously. Resolves to undefined if no server responded.
+   * synchronously. Resolves to undefined if no server responded, or if too many upstream queries are pending.
    */
   answer(query: Query, tcp: boolean): Buffer | Promise<Buffer | undefined> {
     const outgoing = outgoingOf(query, tcp);

@@ -10,7 +10,7 @@ export interface DebounceOptions {
   readonly quietMs: number;
   /** The maximum delay after the first {@link Debounce.await}. */
   readonly mostMs: number;
-  /** If this returns true when the timer is due, the timer waits for another quiet period. */
+  /** If this returns true when the timer is due, the timer waits for another quiet period, within the maximum delay. */
   readonly isBusy?: (() => boolean) | undefined;
   readonly onLull: () => void;
 }

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** The default wait is long enough for the remaining masters to elect a leader. */
+/** The default wait, about 9 s, gives the remaining masters time to elect a leader. */
 const defaultWait = { tries: 10, pauseMs: 1_000 };
 
 /**

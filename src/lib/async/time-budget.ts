@@ -6,7 +6,7 @@
  */
 
 const longestMs = 50;
-/** The limit in elapsed time, however little CPU the thread gets. */
+/** The limit of an overloaded thread's budget in elapsed time, however little CPU the thread gets. */
 const longestElapsedMs = 250;
 
 export class TimeBudget {
@@ -19,7 +19,7 @@ export class TimeBudget {
     this.#shortestMs = shortestMs;
   }
 
-  /** `waitedMs` is how long other work has occupied the thread. */
+  /** Starts a new budget. `waitedMs` is how long other work has occupied the thread. */
   begin(waitedMs: number): void {
     const nowMs = performance.now();
     const isOverloaded = waitedMs >= longestMs;

@@ -52,7 +52,7 @@ export interface Checked {
   readonly typeNames: ReadonlyMap<number, string>;
   /** The selections that denote a variable with a dotted name (`authorizer.requestResource`), by node ID. */
   readonly variableNames: ReadonlyMap<number, string>;
-  /** The environment variables that the expression reads. */
+  /** The names of the declared variables that the expression reads. */
   readonly variables: ReadonlySet<string>;
 }
 
@@ -89,7 +89,7 @@ class Checker {
   readonly #variableNames = new Map<number, string>();
   readonly #variables = new Set<string>();
   readonly #issues: CelIssue[] = [];
-  /** The innermost scope is last. */
+  /** The comprehension variables that are in scope, the innermost last. */
   readonly #scopes: (readonly [string, CelType])[] = [];
 
   constructor(environment: CelEnvironment) {

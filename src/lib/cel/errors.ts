@@ -6,7 +6,9 @@ export interface CelIssue {
   readonly message: string;
 }
 
-/** The expression does not compile. The message shows each position in the format of cel-go. */
+/**
+ * The expression does not compile. The message shows the first 20 issues with their positions, in the format of cel-go.
+ */
 export class CelCompileError extends Error {
   override readonly name = 'CelCompileError';
   readonly issues: readonly CelIssue[];

@@ -95,7 +95,7 @@ export function accepts(type: CelType, value: Value): boolean {
   }
 }
 
-/** Checks only the first element. The function itself detects lists of mixed types. */
+/** Checks only the first element, so a list of mixed types can still reach the function. */
 function acceptsAll(element: CelType, list: ListValue): boolean {
   return list.length === 0 || accepts(element, list.at(0));
 }

@@ -1,7 +1,7 @@
 /**
- * Tells load balancers the current list of masters. Each health check response carries a header such as
- * `trimast-masters: 1234 master-1=10.0.0.11:6443 master-2=10.0.0.12:6443`. The number is the responding master's index,
- * so the list with the higher number is newer.
+ * Tells load balancers the current list of masters. A health check response carries a header such as `trimast-masters:
+ * 1234 master-1=10.0.0.11:6443 master-2=10.0.0.12:6443`. The number is the last Raft log index that the responding
+ * master has applied, so the list with the higher number is newer.
  */
 
 export const mastersHeader = 'trimast-masters';

@@ -1,4 +1,4 @@
-/** An invalid configuration. The message names the file, the field and the expected value. */
+/** An unreadable or invalid configuration. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
 }

@@ -10,7 +10,7 @@ interface About {
   readonly required?: true;
   /** The default shown in the manual. Omit it if an absent field has its own meaning. */
   readonly default?: string;
-  /** The field applies only if the given sibling field has the given value. */
+  /** The field applies only if the given sibling field has the given value. Otherwise `required` is ignored. */
   readonly only?: { readonly field: string; readonly is: string };
 }
 

@@ -19,7 +19,7 @@ export function readConfig<T>(file: string, fields: Fields, onUnknown: (message:
 /**
  * Parses the file without validating its fields.
  *
- * @throws ConfigError if it is not a JSON object
+ * @throws ConfigError if the file cannot be read or is not a JSON object
  */
 export function readConfigObject(file: string): Record<string, unknown> {
   let config: unknown;

@@ -11,7 +11,7 @@ export interface MountPoint {
   readonly options: readonly string[];
 }
 
-/** Returns the mounts in the order in which they were mounted. */
+/** Returns the mounts in the order in which the kernel lists them. */
 export async function readMounts(): Promise<MountPoint[]> {
   return parseMounts(await readFile('/proc/self/mountinfo', 'utf8'));
 }

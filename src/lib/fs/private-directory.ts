@@ -1,7 +1,7 @@
 /**
- * Restricts directories and files with secrets to their owner (0700 and 0600). Every start corrects permissions that an
- * earlier version or an operator left too open. It does not follow links or cross file systems, so only Trimast's own
- * files are changed.
+ * Restricts directories and files with secrets to their owner, by removing all permissions of group and others. Every
+ * start corrects permissions that an earlier version or an operator left too open. {@link closeTree} does not follow
+ * links or cross file systems, so only Trimast's own files are changed.
  */
 import { chmodSync, type Dirent, lstatSync, readdirSync, type Stats } from 'node:fs';
 import { join } from 'node:path';

@@ -72,7 +72,9 @@ function withServerName(address: string, options: grpc.ClientOptions): grpc.Clie
   return { ...options, [targetNameOverride]: addressPrefix + Buffer.from(host).toString('hex') };
 }
 
-/** A typed client of one service over a channel that the caller owns. Calls take grpc-js metadata and options. */
+/**
+ * A typed client of one service. It has its own channel, which the caller must release with {@link GrpcClient.close}.
+ */
 export class GrpcClient<S extends DescService> {
   readonly #client: grpc.Client;
   readonly #service: S;
@@ -258,8 +260,8 @@ export function serverCredentials(tls: TlsFiles): grpc.ServerCredentials {
 type AuthenticatedCall = Pick<grpc.ServerUnaryCall<unknown, unknown>, 'getAuthContext'>;
 
 /**
- * Returns the common name and organizations of the caller's certificate. Use it only behind {@link serverCredentials},
- * which requires a certificate.
+ * Returns the common name and organizations of the caller's certificate. It does not verify the certificate, so use it
+ * only on a server that requires a valid one.
  */
 export function peerSubject(call: AuthenticatedCall): { commonName: string; organizations: string[] } {
   const subject = call.getAuthContext()?.sslPeerCertificate?.subject as

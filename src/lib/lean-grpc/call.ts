@@ -126,7 +126,10 @@ export class Call extends ServerStream {
     this.#transport.reply(this, message);
   }
 
-  /** Sends one response of a stream. If it returns false, wait for {@link onDrain}. */
+  /**
+   * Sends one response of a stream. Returns false if the call has ended, or if the sender should wait for
+   * {@link onDrain}.
+   */
   send(message: Message): boolean {
     if (this.ended || this.ending) return false;
     return this.#transport.send(this, message);
@@ -170,7 +173,7 @@ export class Call extends ServerStream {
     if (this.remoteEnded) this.#notifyHalfClosed();
   }
 
-  /** Whether delivery is paused. A client that does not read its responses gets no further requests processed. */
+  /** Whether delivery is paused, by the handler or because the client is not reading its responses. */
   get #isHeldBack(): boolean {
     return this.#paused || this.queuedBytes >= streamHighWaterBytes;
   }

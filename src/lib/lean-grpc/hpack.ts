@@ -1,8 +1,8 @@
 /**
  * HPACK (RFC 7541): decodes request headers, and encodes the few header blocks that a gRPC server sends.
  *
- * Clients repeat the same headers as references into the dynamic table. The decoder therefore caches the result of each
- * block that does not modify the table, until the table changes.
+ * Clients repeat the same headers as references into the dynamic table. The decoder therefore caches the results of
+ * short blocks that do not modify the table, until the table changes.
  */
 import { decodeHuffman } from './huffman.ts';
 import { maxCachedHeaderBlocks, maxHeaderBytes } from './limits.ts';

@@ -14,8 +14,8 @@ export interface HttpExchange {
   /** The reason why all of this peer's requests are refused; undefined if they are allowed. */
   readonly refusal: string | undefined;
   /**
-   * Reads the request body; call it once. Rejects if the body exceeds {@link maxHttpBodyBytes} or the client
-   * disconnects.
+   * Reads the request body; call it once. Rejects if the client disconnects, if the body exceeds
+   * {@link maxHttpBodyBytes}, or, over HTTP/2, if the server's limit for incomplete requests is exceeded.
    */
   body(): Promise<Buffer>;
   /** Sends the response headers. Must be called before `write`. */

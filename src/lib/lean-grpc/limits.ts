@@ -1,4 +1,4 @@
-/** All limits of the lean gRPC server. A server can override those in {@link LeanLimits}. */
+/** The limits of the lean gRPC server. A server can override those in {@link LeanLimits}. */
 
 /** The maximum size of a request message: etcd's 1.5 MiB plus its 512 KiB allowance for overhead. */
 export const maxMessageBytes = 2 * 1024 * 1024;

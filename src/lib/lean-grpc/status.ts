@@ -31,7 +31,7 @@ export class GrpcError extends Error {
   }
 }
 
-/** Encodes the `grpc-message` header: printable ASCII stays, and other UTF-8 bytes become %XX. */
+/** Encodes the `grpc-message` header: printable ASCII except `%` stays, and all other UTF-8 bytes become %XX. */
 export function percentEncode(message: string): string {
   if (/^[ -$&-~]*$/.test(message)) return message;
   let encoded = '';

@@ -1,6 +1,7 @@
 /**
  * Prometheus counters, gauges and histograms. Each set of label values has a child object, which callers on a hot path
- * should keep to avoid the lookup. Label sets beyond {@link maxChildren} share one child, which bounds memory.
+ * should keep to avoid the lookup. Label sets beyond {@link maxChildren} share one child with the label values `other`,
+ * which bounds memory.
  */
 
 /** The maximum number of label sets per metric. */

@@ -1,6 +1,6 @@
 /**
  * Listens with several sockets on one port. Node.js accepts one connection per socket and turn of the event loop, so a
- * busy process with a single socket accepts only a few connections a second.
+ * process with long turns and a single socket accepts connections slowly.
  */
 import { createServer, type ListenOptions, type Server } from 'node:net';
 

@@ -27,7 +27,10 @@ export interface Route {
 export interface Reach {
   /** Resolves host names. Default: the system resolver. */
   readonly lookup?: LookupFunction | undefined;
-  /** Addresses that are refused, whichever name resolves to them. Not applied to connections through a proxy. */
+  /**
+   * Addresses that are refused, whichever name resolves to them. Not applied to a destination that is reached through a
+   * proxy.
+   */
   readonly forbidden?: BlockList | undefined;
   /**
    * Chooses the addresses and port for a destination, instead of `lookup`.

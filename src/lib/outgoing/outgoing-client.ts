@@ -72,7 +72,7 @@ export class OutgoingClient {
       try {
         return await answerTo(asked, outgoing);
       } catch (error) {
-        // Retry once if the server had just closed a reused connection.
+        // Retry once if a reused connection was reset, which usually means that the server had just closed it.
         if (attempt > 1 || !asked.reusedSocket || (error as { code?: string }).code !== 'ECONNRESET') throw error;
       }
     }

@@ -8,7 +8,7 @@ import { BlockList, isIP } from 'node:net';
 /**
  * Returns undefined if no proxy applies.
  *
- * @throws Error for an unsupported proxy scheme
+ * @throws Error if the proxy URL is invalid or has an unsupported scheme
  */
 export function proxyOf(url: URL, env: NodeJS.ProcessEnv): URL | undefined {
   const name = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY';

@@ -9,15 +9,15 @@ import type { Readable } from 'node:stream';
 const setpriv = '/usr/bin/setpriv';
 
 /**
- * The child's output is piped. Call this only on the main thread, because the child dies with the thread that spawned
- * it.
+ * The child's standard output is piped. Call this only on the main thread, because the child dies with the thread that
+ * spawned it.
  */
 export function spawnDependent(program: string, args: readonly string[]): ChildProcessByStdio<null, Readable, null> {
   const [command, ...rest] = dependentCommand(program, args);
   return spawn(command, rest, { stdio: ['ignore', 'pipe', 'ignore'] });
 }
 
-/** Returns the command line for a process that dies with the thread that spawns it. */
+/** Returns the command line for a process that dies with the thread that spawns it, if `setpriv` is installed. */
 export function dependentCommand(program: string, args: readonly string[]): [command: string, ...args: string[]] {
   return isThere(setpriv) ? [setpriv, '--pdeathsig', 'KILL', '--', program, ...args] : [program, ...args];
 }

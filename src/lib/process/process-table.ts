@@ -30,7 +30,9 @@ export async function readCommand(pid: number): Promise<string[]> {
   return (await readProcessFile(pid, 'cmdline')).split('\0');
 }
 
-/** Returns an empty string if the process has exited. */
+/**
+ * Returns the content of `/proc/PID/NAME`, or an empty string if it cannot be read, as after the process has exited.
+ */
 export function readProcessFile(pid: number, name: string): Promise<string> {
   return readFile(`/proc/${pid}/${name}`, 'utf8').catch(() => '');
 }

@@ -40,7 +40,10 @@ function installedVersion(): string {
   return (JSON.parse(readFileSync(packageFile, 'utf8')) as { version: string }).version;
 }
 
-/** Restarts as fast as possible: replaces the process image with `execve`, keeping the process ID and arguments. */
+/**
+ * Restarts as fast as possible: replaces the process image with `execve`, keeping the process ID and arguments. Without
+ * `execve`, exits with `restartExitCode`.
+ */
 export function beginAnew(): never {
   flushLog();
   if (process.execve && process.platform !== 'win32') {

@@ -22,8 +22,8 @@ interface Flag {
 }
 
 const flags: readonly Flag[] = [
-  // The young generation in MiB, sized so that a write's allocations die there before it commits. Agents allocate
-  // little.
+  // The semi-space size in MiB, which determines the young generation. On a master, it is chosen so that a write's
+  // allocations die there before the write commits. Agents allocate little.
   { flag: '--max-semi-space-size=16', profiles: ['master'] },
   { flag: '--max-semi-space-size=32', profiles: ['hollow'] },
   { flag: '--max-semi-space-size=4', profiles: ['lb'] },

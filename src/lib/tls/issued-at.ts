@@ -43,7 +43,7 @@ export interface DatedCertificate {
   readonly validTo: string;
 }
 
-/** Returns the issue time. For a certificate signed by another program, returns the earliest possible time. */
+/** Returns the issue time. For a certificate signed by another program, returns the start of its validity period. */
 export function issuedAtMs({ serialNumber, validFrom, validTo }: DatedCertificate): number {
   const time = withTime.exec(serialNumber)?.[1];
   if (time !== undefined) return Number.parseInt(time, 16);

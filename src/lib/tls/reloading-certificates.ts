@@ -30,7 +30,7 @@ interface Pems {
 type CaListener = grpc.experimental.CaCertificateUpdateListener;
 type IdentityListener = grpc.experimental.IdentityCertificateUpdateListener;
 
-/** @throws Error if a file is missing or the key does not match the certificate. */
+/** @throws Error if a file is missing or invalid, or if the key does not match the certificate. */
 function read(files: TlsFiles): Pems {
   const { caFile, certFile, keyFile } = files;
   settlePair(files);

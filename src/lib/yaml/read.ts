@@ -37,7 +37,7 @@ export interface YamlDocument {
 /**
  * Parses all documents, skipping empty ones.
  *
- * @throws Error with the line and column
+ * @throws Error for invalid YAML; a syntax error names its line
  */
 export function readDocuments(text: string): YamlDocument[] {
   const documents: YamlDocument[] = [];
@@ -85,9 +85,9 @@ function parse(text: string): { documents: Parsed; source: string } {
 }
 
 /**
- * Returns the first document, or null if there is none.
+ * Returns the first document that is not empty, or null if there is none.
  *
- * @throws Error with the line and column
+ * @throws Error for invalid YAML; a syntax error names its line
  */
 export function readYaml(text: string): unknown {
   return readDocuments(text)[0]?.value ?? null;

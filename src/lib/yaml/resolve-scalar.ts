@@ -18,7 +18,7 @@ const notNumbers: Readonly<Record<string, number>> = Object.fromEntries([
 ]);
 const integer = /^[-+]?(?:0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)$/;
 const float = /^[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?$/;
-/** A number outside the 64-bit range is not read as an integer. */
+/** A number outside the range of signed and unsigned 64-bit integers is not read as an integer. */
 const integerLimits = { least: -(2n ** 63n), most: 2n ** 64n - 1n };
 
 /** Returns the accepted spellings: `no`, `No` and `NO`, but not `nO`. */

@@ -32,7 +32,7 @@ export function claimsOf(services: Iterable<Service>): Map<string, Claim> {
   return claims;
 }
 
-/** The higher revision wins. On a tie, which only a restored store can cause, the lower node name wins. */
+/** Whether `one` wins over `other`: the higher revision wins, and on a tie the lower node name. */
 export function outranks(one: Claim, other: Claim): boolean {
   return one.revision > other.revision || (one.revision === other.revision && one.holder < other.holder);
 }

@@ -60,7 +60,7 @@ export interface SessionOptions {
 
 export class BgpSession {
   readonly #options: SessionOptions;
-  /** The addresses to announce. The next field holds those already announced. */
+  /** The addresses to announce. `#announced` holds those that the router has already been sent. */
   #wanted: readonly string[] = [];
   #announced = new Set<string>();
   #socket: Socket | undefined;

@@ -30,7 +30,10 @@ export interface End {
 }
 
 export interface Verdict {
-  /** The policies that select the pod, sorted by name. If there are none, all traffic is allowed. */
+  /**
+   * The policies that select the pod for this direction, sorted by namespace and name. If there are none, all traffic
+   * is allowed.
+   */
   readonly policies: readonly Policy[];
   readonly allowed: boolean;
   /** The rule that allows the packet, numbered from 1. */

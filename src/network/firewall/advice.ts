@@ -23,7 +23,10 @@ export function podRemedy({ kind }: Firewall, { problem }: FirewallStatus): stri
   return problem === undefined ? 'The agent adds them within seconds' : `${problem}. Alternatively, ${byHand}`;
 }
 
-/** The command that opens `ports` to `source`, an address or a range. */
+/**
+ * Returns the commands that open `ports` to `source`, an address or a range, or undefined if no firewall filters that
+ * input. For an administrator's own nftables table, the text is an instruction instead.
+ */
 export function openPortsCommand(
   firewalls: readonly Firewall[],
   source: string,

@@ -73,8 +73,8 @@ async function writePolicies(traffic: PodTraffic): Promise<void> {
 }
 
 /**
- * A new policy takes effect only after a reload. A reload discards runtime settings, which might be keeping SSH open,
- * so refuse if there are any.
+ * Reloads firewalld, because a new policy takes effect only then. Throws instead if the runtime settings differ from
+ * the permanent ones: a reload discards them, and they might be keeping SSH open.
  */
 async function reload(): Promise<void> {
   for (const list of ['--list-all-zones', '--list-all-policies']) {

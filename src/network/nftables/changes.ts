@@ -8,7 +8,10 @@ import { elementsOf } from './elements.ts';
 import * as script from './script.ts';
 import type { Chain, Hook, NftSet, PresentSet, PresentTable, Table } from './types.ts';
 
-/** Returns the minimal commands that turn the kernel's table `from` into `to`. Empty if they are equal. */
+/**
+ * Returns the commands that turn the kernel's table `from` into `to`, leaving unchanged objects alone where possible.
+ * Empty if they are equal.
+ */
 export function changes(from: Table, to: Table): string[] {
   // Recreating a set or chain under the same name requires removing all references to it first, so replace the table's
   // contents.

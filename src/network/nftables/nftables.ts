@@ -69,8 +69,8 @@ export class Nftables {
   }
 
   /**
-   * Resolves once the kernel has this state or a later one. A failed update is logged and retried until a later state
-   * replaces it. `onRefused` is called once if the kernel rejects this state as a whole table.
+   * Resolves once the kernel has this state or a later one. A failed update is logged and retried until it succeeds or
+   * a later state replaces it. `onRefused` is called at most once, if applying this state as a whole table fails.
    */
   set(table: Table, onRefused?: () => void): Promise<void> {
     const key = `${table.family} ${table.name}`;
@@ -174,7 +174,7 @@ export class Nftables {
       this.#options.onFailed?.(name);
       logger[again ? 'warn' : 'error']({ table: name, err: error, retryMs: kept.retryMs }, 'rules not applied');
       if (applied) return;
-      // Report the refusal even if a newer state is pending, which is always the case in a busy cluster.
+      // Report the refusal even if a newer state is pending, which in a busy cluster may always be the case.
       if (kept.onRefused === onRefused) kept.onRefused = undefined;
       onRefused?.();
     }

@@ -8,7 +8,10 @@ import type { Node } from '../../api/generated/types/core-v1.ts';
 import { isIPv6Range } from '../range.ts';
 import type { Route } from './plan.ts';
 
-/** `others` are the other nodes in ring order, starting after this one, each with the routes to its pods. */
+/**
+ * `others` are the other nodes in name order, starting after this one and wrapping around, each with the routes to its
+ * pods.
+ */
 export function deputyRoutes(
   dns: readonly string[],
   others: readonly { readonly node: Node; readonly routes: readonly Route[] }[],

@@ -96,7 +96,7 @@ export function planPodNetwork(input: PodNetworkInput): PodNetworkPlan | undefin
   const problems: string[] = [];
   const underlays = new Set<'ipv4' | 'ipv6'>();
   const others: { node: Node; routes: Route[] }[] = [];
-  // Iterate in ring order, so that each node falls back to a different node for DNS.
+  // Start after this node and wrap around, so that each node falls back to a different node for DNS.
   const place = nodes.indexOf(own!);
   for (const node of [...nodes.slice(place + 1), ...nodes.slice(0, place)]) {
     const first = routes.length;
@@ -124,8 +124,8 @@ export function planPodNetwork(input: PodNetworkInput): PodNetworkPlan | undefin
     others.push({ node, routes: routes.slice(first) });
   }
   routes.push(...deputyRoutes(input.dns ?? [], others));
-  // Blackhole this node's ranges, or packets to a deleted pod would leave by the default route. If they are dropped, a
-  // connection attempt can still be retried to another pod.
+  // Blackhole this node's ranges, or packets to a deleted pod would leave by the default route. Because the packets are
+  // dropped instead, a connection attempt can still be retried to another pod.
   for (const destination of ranges) routes.push({ destination, gateway: nowhere });
   const linkMtu = Math.min(...ownLinks(own!, input.links).map(({ mtu }) => mtu), 65_535);
   const base = linkMtu === 65_535 ? defaultMtu : linkMtu;

@@ -117,7 +117,10 @@ function trusted(among: readonly Candidate[]): readonly Candidate[] {
   return those.length > 0 ? those : among;
 }
 
-/** Uses topology hints only if every endpoint has them and at least one names this node or zone. */
+/**
+ * Uses topology hints only if the Service asks for them, every ready endpoint has them, and at least one names this
+ * node or zone.
+ */
 function preferClose(ready: readonly Candidate[], service: Service, { node, zone }: Place): readonly Candidate[] {
   if (ready.length === 0 || !takesHints(service)) return ready;
   if (ready.every(({ nodes }) => nodes !== undefined && nodes.length > 0)) {

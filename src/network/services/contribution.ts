@@ -104,8 +104,8 @@ class Builder {
     this.#admitted = ranges.length > 0 || invalid !== undefined ? rules : undefined;
     this.#isOfOtherFamily = ranges.length > 0 && own.length === 0;
     const endpoints = slices.reduce((sum, slice) => sum + (slice.endpoints?.length ?? 0), 0);
-    // Affinity needs one set per port and endpoint. Above `maxSets`, it uses a hash of the client's address instead,
-    // which is stable until the number of endpoints changes.
+    // Affinity needs one set per port and endpoint. If that exceeds `maxSets`, affinity uses a hash of the client's
+    // address instead, which is stable until the endpoints change.
     this.#remembersClients = (service.spec?.ports?.length ?? 0) * endpoints <= maxSets;
   }
 

@@ -1,7 +1,8 @@
 /**
  * Deletes the conntrack entries of half-open connections to removed endpoints. The kernel picks a flow's destination
- * once and keeps it for two minutes, for retransmissions and also for a new connection that reuses the source port.
- * Once the entry is deleted, the next packet follows the current rules. Established connections are not affected.
+ * once. While the connection is half-open, it keeps that choice for two minutes, for retransmissions and also for a new
+ * connection that reuses the source port. Once the entry is deleted, the next packet follows the current rules.
+ * Established connections are not affected.
  */
 import { execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';

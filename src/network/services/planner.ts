@@ -69,7 +69,7 @@ export class ServicePlanner {
   readonly #dirty = new Set<string>();
   /** The Services that have a health check node port. */
   readonly #checked = new Set<string>();
-  /** The nodes whose suspect status has changed. */
+  /** The nodes that have become suspect, or stopped being suspect, since the last plan. */
   readonly #reconsidered = new Set<string>();
   readonly #problems = new Map<string, readonly Problem[]>();
   #place: PlannerPlace = { node: '', zone: undefined, podRanges: [] };

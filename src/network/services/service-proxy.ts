@@ -35,7 +35,10 @@ export interface ServiceProxyOptions {
   readonly logger: Logger;
   /** Called with the duration of each successful sync. */
   onSync?(ms: number): void;
-  /** Which ports of LoadBalancer Services the kernel now serves on the node's addresses. Called after every sync. */
+  /**
+   * Called after each successful sync, with the ports of LoadBalancer Services that the kernel now serves on the node's
+   * addresses.
+   */
   onPorts?(report: PortReport): void;
   readonly onProblem?: OnProblem;
   readonly clock?: Clock;

@@ -1,4 +1,7 @@
-/** Seeded Services and NetworkPolicies with long lists, overlapping ranges and every spelling of an address. */
+/**
+ * Generates Services and NetworkPolicies from a seed, with long lists, overlapping ranges and several spellings of IPv6
+ * addresses.
+ */
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import type { IPBlock, NetworkPolicy, NetworkPolicyPort } from '../../api/generated/types/networking-v1.ts';

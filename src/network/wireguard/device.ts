@@ -12,7 +12,11 @@ const maxMessageLength = 2_000;
 const missingWg = 'encrypted pod traffic needs the program "wg": install the package wireguard-tools';
 const missingDevice = 'encrypted pod traffic needs a kernel with WireGuard, or the package wireguard-go';
 
-/** @throws Error that names the missing package */
+/**
+ * Creates the device, and returns which implementation provides it.
+ *
+ * @throws Error if that fails; it names the package to install if one is missing
+ */
 export async function createDevice(name: string): Promise<'kernel' | 'wireguard-go'> {
   await requireWg();
   try {

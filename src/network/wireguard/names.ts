@@ -30,8 +30,8 @@ export const routeTable = 51_884;
 export const serviceMark = '0x1000';
 
 /**
- * Derives a unique device name from the data directory. `wireguard-go` names its control socket after the device, and
- * the nodes of a local cluster share the socket directory.
+ * Derives the device name from a hash of the data directory. The names must differ because `wireguard-go` names its
+ * control socket after the device, and the nodes of a local cluster share the socket directory.
  */
 export function deviceName(dataDir: string): string {
   return devicePrefix + createHash('sha256').update(dataDir).digest('hex').slice(0, 5);

@@ -3,6 +3,6 @@ export interface EncryptionStatus {
   readonly isOn: boolean;
   /** Why this node's device does not work. */
   readonly error?: string | undefined;
-  /** Why pod traffic to other nodes is dropped, one line per node. */
+  /** Why pod traffic to other nodes is dropped, one line per problem. */
   readonly problems: readonly string[];
 }

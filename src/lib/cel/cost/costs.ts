@@ -17,7 +17,7 @@ export function traversal(argument: number, options: { passes?: number; keepsSiz
   };
 }
 
-/** The cost of linear-time pattern matching: string length × pattern length. */
+/** The cost of linear-time pattern matching, which is proportional to string length × pattern length. */
 export function matching(result?: (text: Range) => Range): CallCost {
   return {
     estimate([text, pattern]) {

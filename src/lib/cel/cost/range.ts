@@ -24,7 +24,7 @@ export function multiply(a: Range, b: Range): Range {
   return { min: product(a.min, b.min), max: product(a.max, b.max) };
 }
 
-/** Rounded up to whole units. */
+/** Multiplies both bounds by `factor`, and rounds them up to whole units. */
 export function times(range: Range, factor: number): Range {
   return { min: Math.ceil(product(range.min, factor)), max: Math.ceil(product(range.max, factor)) };
 }
