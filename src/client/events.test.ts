@@ -54,7 +54,7 @@ describe('EventRecorder', () => {
     await expect.poll(() => client.all(resources.events, 'n').length, { timeout: 20_000 }).toBe(10_001);
   });
 
-  it('delays normal events, so that other writes go first', async () => {
+  it('delays a normal event by 500 ms, and counts its repeats in one event', async () => {
     const clock = new ManualClock();
     const client = new FakeApiClient();
     const recorder = new EventRecorder({ client, component: 'test', logger: silentLogger, clock });

@@ -59,7 +59,7 @@ test('the connect timeout does not apply to a request that waits for a free conn
   server.close();
 });
 
-test('a TLS handshake that times out fails with a clear error', async () => {
+test('a TLS handshake that times out fails with ServiceUnavailable and names the timeout', async () => {
   let accepted = () => {};
   const called = new Promise<void>((resolve) => {
     accepted = resolve;

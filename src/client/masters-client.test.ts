@@ -108,7 +108,7 @@ test('a watch survives one probe that times out, as when the client process stal
   client.close();
 }, 60_000);
 
-test('a master whose endpoint is not ready gets no requests', async () => {
+test('a master whose endpoint is not ready gets no requests while another master is ready', async () => {
   const [withdrawn, serving] = [await master('withdrawn'), await master('serving')];
   const client = clientOf(withdrawn);
   const endpoints = [{ addresses: [ownHost], conditions: { ready: false } }];

@@ -103,7 +103,7 @@ it('a node that applies all notifications holds exactly what its pods need', asy
   );
 });
 
-it('a mirror pod entitles its node to no Secret, and to no LogPipeline of its namespace', () => {
+it("a mirror pod assigns no Secret to its node, and its namespace is not among the node's namespaces", () => {
   const { spec } = pod('p', 'n', { volumes: [{ name: 'v', cephfs: { monitors: [], secretRef: { name: 's' } } }] });
   const index = new AssignmentIndex();
   const metadata = { namespace: 'ns', name: 'p', annotations: { 'kubernetes.io/config.mirror': 'x' } };

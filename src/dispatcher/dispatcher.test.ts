@@ -408,7 +408,7 @@ describe('resuming', () => {
     expect(again.changes).not.toContain('SET secrets/default/s');
   });
 
-  it("works although resources without changes keep the agent's revision from advancing", async () => {
+  it("sends only later changes, even if unchanged resources kept the agent's revision from advancing", async () => {
     api.seed(resources.pods, pod('kept', 'n1'));
     api.seed(resources.nodes, node('n1', '10.0.0.1'));
     const one = await master({ name: 'm1' });

@@ -24,7 +24,7 @@ async function run(...names: string[]): Promise<string[][]> {
 
 const many = (flow: string, count: number) => Array.from({ length: count }, (_, index) => `${flow}-${index}`);
 
-it('admits a few callers in every event loop turn without making them wait', async () => {
+it('admits 20 callers in each event loop turn without making them wait', async () => {
   const queue = new TurnQueue();
   for (let turn = 0; turn < 5; turn++) {
     expect(many('a', 20).map(() => queue.enter('a'))).toEqual(Array(20).fill(undefined));

@@ -17,7 +17,7 @@ it('evicts a batch of the oldest keys', () => {
   expect([...map.keys()]).toEqual(numbers(30, 3));
 });
 
-it('keeps a small collection full', () => {
+it('evicts only one key from a small collection', () => {
   const set = new Set(numbers(4));
   evictOldest(set, 3);
   expect([...set]).toEqual([1, 2, 3]);

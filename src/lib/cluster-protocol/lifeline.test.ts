@@ -50,7 +50,7 @@ async function firstToEnd(): Promise<string> {
   return await Promise.race(ends);
 }
 
-test('the lifeline of a killed process is cut before its own sockets are closed', async () => {
+test('the lifeline of a killed process is cut before its own sockets are closed, in at least five of six kills', async () => {
   const first: string[] = [];
   for (let kill = 0; kill < 6; kill++) first.push(await firstToEnd());
   // Allows the opposite order once, which can happen on a busy machine.

@@ -28,7 +28,7 @@ function plan(...others: Node[]) {
   return { pods, ...planPeers({ nodeName: 'n1', nodes, clusterRanges, routes: pods.routes }) };
 }
 
-test("a peer's allowed IPs are its pod ranges and addresses, plus the DNS address for the next node in the ring", () => {
+test("a peer's allowed IPs are its pod ranges and addresses, plus the DNS address for the peer that is this node's DNS fallback", () => {
   const { peers, problems } = plan(node(2), node(3, { addresses: ['2001:db8::3'] }));
   expect(problems).toEqual([]);
   expect(peers).toEqual([
