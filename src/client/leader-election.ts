@@ -95,11 +95,13 @@ export class LeaderElection implements Election {
     this.#clock = options.clock ?? systemClock;
     const { leaseDurationMs, renewDeadlineMs, retryPeriodMs } = this.#times;
     if (leaseDurationMs < 1_000 || leaseDurationMs % 1_000 !== 0)
-      throw new RangeError('the duration of the lease must be in whole seconds');
+      throw new RangeError('the duration of the lease must be in whole seconds, and at least 1 s');
     if (leaseDurationMs <= renewDeadlineMs)
       throw new RangeError('the duration of the lease must be longer than the deadline for its renewal');
     if (retryPeriodMs <= 0 || renewDeadlineMs <= jitter * retryPeriodMs)
-      throw new RangeError(`the deadline for renewal must be longer than ${jitter} times the retry period`);
+      throw new RangeError(
+        `the retry period must be positive, and the deadline for renewal must be longer than ${jitter} times the retry period`,
+      );
   }
 
   get isLeading(): boolean {
@@ -152,7 +154,7 @@ export class LeaderElection implements Election {
     } catch (error) {
       this.#options.logger.warn(
         { error: String(error) },
-        'could not release the lease; other candidates must wait until it expires',
+        'could not release the lease; other candidates may have to wait until it expires',
       );
     }
   }

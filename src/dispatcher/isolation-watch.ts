@@ -37,7 +37,7 @@ export async function watchIsolation(options: IsolationWatchOptions): Promise<vo
       if (failingMs < (isBusy?.() ? busyIsolationMs : isolationMs)) return arm(failingMs);
       logger.warn(
         { isolationMs: failingMs },
-        'no majority of the masters can be reached: redirecting agents to other masters',
+        'linearizable reads keep failing, so this master may be cut off from the majority: disconnecting its agents',
       );
       onIsolated();
     });

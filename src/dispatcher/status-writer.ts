@@ -101,7 +101,7 @@ export class StatusWriter {
       case Kind.EVENT:
         return this.#event(parse<Event>(update));
       default:
-        throw new ApiError('BadRequest', `a status update of kind ${update.kind}, which this master does not know`);
+        throw new ApiError('BadRequest', `this master does not support status updates of kind ${update.kind}`);
     }
   }
 

@@ -27,7 +27,12 @@ export function writeToStream<R>(call: WritableCall<R>, response: R, clock: Cloc
     };
     const onDrain = (): void => settle();
     const cancelTimer = clock.setTimer(stalledStreamMs, () =>
-      settle(new DispatchError(status.RESOURCE_EXHAUSTED, `the agent has read nothing for ${stalledStreamMs} ms`)),
+      settle(
+        new DispatchError(
+          status.RESOURCE_EXHAUSTED,
+          `the agent is not reading fast enough: its stream has been blocked for ${stalledStreamMs} ms`,
+        ),
+      ),
     );
     call.once('drain', onDrain);
     signal.addEventListener('abort', onDrain, { once: true });

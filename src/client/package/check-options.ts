@@ -41,7 +41,8 @@ export function checkOptions(call: keyof typeof known, options: unknown): void {
     if (value === undefined || value === null) continue;
     if (!Object.hasOwn(types, name))
       throw invalid(call, `unknown option "${name}" (supported: ${Object.keys(types).join(', ') || 'none'})`);
-    if (typeof value !== types[name]) throw invalid(call, `${name} is a ${typeof value}, expected: ${types[name]}`);
+    if (typeof value !== types[name])
+      throw invalid(call, `${name} has the type ${typeof value}, expected: ${types[name]}`);
     if (name === 'preconditions') checkOptions(name, value);
   }
 }

@@ -75,7 +75,8 @@ export function exchangeTcp<T>(
       const expected = all.readUInt16BE(0);
       if (size < 2 + expected) return;
       const answer = read(all.subarray(2, 2 + expected));
-      if (answer === undefined) reject(new Error(`${show(server)} sent a response that does not match the query`));
+      if (answer === undefined)
+        reject(new Error(`${show(server)} sent a response that is malformed or does not match the query`));
       else resolve(answer);
       socket.destroy();
     });

@@ -194,7 +194,7 @@ class EvaluatorCompiler {
 
   #struct({ name, entries }: StructLiteral): Evaluate {
     const type = this.#structs?.(name);
-    assert(type, 'an object of an unknown type has passed the check', { name });
+    assert(type, 'the type checker accepted an object literal of an unknown type', { name });
     const fields = entries.map((entry) => ({ ...entry, evaluate: this.compile(entry.value) }));
     return (run) => {
       const built = new Map<string, Value>();

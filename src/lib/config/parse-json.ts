@@ -85,7 +85,7 @@ function firstWrong(text: string): number {
 
 function cause(text: string, at: number): string {
   const character = text[at];
-  if (text.trim() === '') return 'the file is empty';
+  if (text.trim() === '') return 'the file is empty or has only comments';
   if (character === undefined) return 'the file ends too early: a bracket is not closed';
   if (/[\u2018-\u201f\u00ab\u00bb]/.test(character)) return `typographic quotation marks (${character}): use "`;
   if (character === "'") return 'strings must be in double quotes (")';
@@ -93,8 +93,9 @@ function cause(text: string, at: number): string {
   const rest = text.slice(at);
   if (/^"[^"\n]*(?:\n|$)/.test(rest)) return 'a string has no closing "';
   if (/^"(?:[^"\\\n]|\\.)*\\[^"\\/bfnrtu]/.test(rest)) return 'a string has a single \\: write \\\\';
-  if (/^["{[]/.test(rest)) return `${character} is not expected here: a comma or a colon is missing before it`;
+  if (/^["{[]/.test(rest)) return `${character} is not expected here: check for a missing comma or colon before it`;
   const word = /^[\w$.+-]+/.exec(rest)?.[0];
-  if (word) return `${word} is not expected here: names and strings must be in double quotes (")`;
+  if (word)
+    return `${word} is not expected here: check for a missing comma or colon, or for a name or string without double quotes (")`;
   return `${JSON.stringify(character)} is not expected here`;
 }

@@ -54,9 +54,9 @@ export class ReflectionIndex {
         return { case: 'allExtensionNumbersResponse', value: { baseTypeName } };
       }
       case 'fileContainingExtension':
-        return failure(grpcStatus.notFound, `no extensions of "${question.value.containingType}" here`);
+        return failure(grpcStatus.notFound, `no extensions of "${question.value.containingType}" are defined`);
       case undefined:
-        return failure(grpcStatus.invalidArgument, 'the request is empty: set one of message_request');
+        return failure(grpcStatus.invalidArgument, 'the request is empty: set one of the fields of message_request');
     }
   }
 

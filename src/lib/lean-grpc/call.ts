@@ -153,7 +153,7 @@ export class Call extends ServerStream {
     if (error instanceof GrpcError) this.fail(error.status, error.message);
     else {
       this.#transport.failed(this, error);
-      this.fail(grpcStatus.internal, 'internal error; the log of this member says more');
+      this.fail(grpcStatus.internal, "internal error; see the server's log for details");
     }
   }
 
@@ -241,7 +241,7 @@ export class Call extends ServerStream {
   start(): void {
     const request = this.#request;
     this.#request = undefined;
-    if (request === undefined) this.fail(grpcStatus.internal, 'a call without a request message');
+    if (request === undefined) this.fail(grpcStatus.internal, 'the call has no request message');
     else this.#run(() => (this.#method.handle as UnaryHandler)(request, this));
   }
 
@@ -335,7 +335,7 @@ export class Call extends ServerStream {
     if (this.ending) return;
     if (this.#method.kind !== 'stream') {
       if (this.#request !== undefined)
-        this.fail(grpcStatus.internal, 'a second request message in a call that takes one');
+        this.fail(grpcStatus.internal, 'received a second request message, but the method takes only one');
       else this.#request = message;
       return;
     }

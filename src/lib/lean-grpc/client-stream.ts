@@ -164,7 +164,7 @@ export class ClientStream {
     while (bytes.length >= messagePrefixBytes && !this.#ended) {
       const end = messagePrefixBytes + bytes.readUInt32BE(1);
       if (bytes[0] !== 0 || end > maxResponseBytes) {
-        this.#end(grpcStatus.internal, 'a response is compressed or too long');
+        this.#end(grpcStatus.internal, 'a response is compressed or exceeds the size limit');
         return;
       }
       if (bytes.length < end) break;

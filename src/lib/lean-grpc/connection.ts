@@ -145,7 +145,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     while (buffer.length - position >= frameHeaderBytes && !this.#closed) {
       const length = (buffer[position]! << 16) | (buffer[position + 1]! << 8) | buffer[position + 2]!;
       if (length > maxFrameBytes) {
-        this.#goAway(errorCode.frameSize, `a frame of ${length} bytes`);
+        this.#goAway(errorCode.frameSize, `a frame of ${length} bytes exceeds the maximum frame size`);
         return;
       }
       const end = position + frameHeaderBytes + length;
@@ -186,7 +186,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
   drain(): void {
     if (this.#closed || this.#draining) return;
     this.#draining = true;
-    this.#out.goAway(this.#lastStream, errorCode.none, 'this member shuts down');
+    this.#out.goAway(this.#lastStream, errorCode.none, 'this server is shutting down');
     this.#wantFlush();
     this.#closeIfDrained();
   }
@@ -303,7 +303,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
 
   #frame(type: number, flags: number, stream: number, buffer: Buffer, start: number, end: number): void {
     if (this.#headerBlock && (type !== frameType.continuation || stream !== this.#headerBlock.stream)) {
-      this.#goAway(errorCode.protocol, 'a header block that is not finished');
+      this.#goAway(errorCode.protocol, 'another frame arrived before the end of a header block');
       return;
     }
     const violation = frameViolation(type, flags, stream, end - start);
@@ -364,7 +364,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     if (flags & flag.padded) {
       const padding = buffer[start]!;
       if (1 + padding > windowBytes) {
-        this.#goAway(errorCode.protocol, 'more padding than data');
+        this.#goAway(errorCode.protocol, 'a DATA frame has more padding than its length allows');
         return;
       }
       start += 1;
@@ -407,7 +407,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     const isSelfDependent = (flags & flag.priority) !== 0 && dependency(buffer, start) === stream;
     if (flags & flag.priority) start += priorityBytes;
     if (start + padding > end) {
-      this.#goAway(errorCode.protocol, 'a malformed header frame');
+      this.#goAway(errorCode.protocol, 'a HEADERS frame has more padding than its length allows');
       return;
     }
     const block = buffer.subarray(start, end - padding);
@@ -418,13 +418,13 @@ export class ServerConnection implements CallTransport, HttpTransport {
   #continuation(flags: number, part: Buffer): void {
     const block = this.#headerBlock;
     if (!block) {
-      this.#goAway(errorCode.protocol, 'a CONTINUATION frame without a header block');
+      this.#goAway(errorCode.protocol, 'a CONTINUATION frame does not follow an unfinished header block');
       return;
     }
     block.parts.push(Buffer.from(part));
     block.bytes += part.length;
     if (block.bytes > maxHeaderBytes || block.parts.length > 8) {
-      this.#goAway(errorCode.calm, `headers of more than ${maxHeaderBytes} bytes`);
+      this.#goAway(errorCode.calm, `a header block has more than ${maxHeaderBytes} bytes or more than 8 frames`);
       return;
     }
     if (!(flags & flag.endHeaders)) return;
@@ -533,7 +533,8 @@ export class ServerConnection implements CallTransport, HttpTransport {
     const code = increment === 0 ? errorCode.protocol : errorCode.flowControl;
     if (stream === 0) {
       this.#window += increment;
-      if (increment === 0 || this.#window > maxWindowBytes) this.#goAway(code, 'a window out of bounds');
+      if (increment === 0 || this.#window > maxWindowBytes)
+        this.#goAway(code, 'a WINDOW_UPDATE is zero or makes the connection window too large');
       else this.#pumpAll();
       return;
     }
@@ -666,7 +667,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
    */
   #admitControlFrame(): boolean {
     if (++this.#controlFrames <= maxControlFrames) return true;
-    this.#goAway(errorCode.calm, 'too many pings');
+    this.#goAway(errorCode.calm, 'too many pings or SETTINGS frames');
     return false;
   }
 

@@ -67,12 +67,12 @@ export class HpackDecoder<T> {
         header = this.#literal(block, 6);
         this.#insert(header);
       } else if (first & 0x20) {
-        if (headers.length > 0) throw new HpackError('a table size update after a header');
+        if (headers.length > 0) throw new HpackError('HPACK: a table size update follows a header');
         this.#resize(this.#integer(block, 5));
         continue;
       } else header = this.#literal(block, 4);
       bytes += header[0].length + header[1].length + entryOverhead;
-      if (bytes > maxHeaderBytes) throw new HpackError(`headers of more than ${maxHeaderBytes} bytes`);
+      if (bytes > maxHeaderBytes) throw new HpackError(`HPACK: the decoded headers exceed ${maxHeaderBytes} bytes`);
       headers.push(header);
     }
     return headers;
@@ -86,7 +86,7 @@ export class HpackDecoder<T> {
 
   #entry(index: number): Header {
     const entry = index <= staticTable.length ? staticTable[index - 1] : this.#dynamic[index - staticTable.length - 1];
-    if (!entry) throw new HpackError(`no header has index ${index}`);
+    if (!entry) throw new HpackError(`HPACK: no header has index ${index}`);
     return entry;
   }
 
@@ -98,7 +98,8 @@ export class HpackDecoder<T> {
   }
 
   #resize(limit: number): void {
-    if (limit > tableBytes) throw new HpackError(`a header table of ${limit} bytes`);
+    if (limit > tableBytes)
+      throw new HpackError(`HPACK: the table size ${limit} exceeds the limit of ${tableBytes} bytes`);
     this.#changed = true;
     this.#limit = limit;
     this.#evict();
@@ -120,25 +121,25 @@ export class HpackDecoder<T> {
       value += (byte & 0x7f) * 2 ** shift;
       if (byte < 0x80) return value;
     }
-    throw new HpackError('a number that is too large');
+    throw new HpackError('HPACK: an integer is too large');
   }
 
   #string(block: Buffer): string {
     const huffman = (block[this.#position] ?? 0) & 0x80;
     const length = this.#integer(block, 7);
     const end = this.#position + length;
-    if (end > block.length) throw new HpackError('a header block that ends too early');
+    if (end > block.length) throw new HpackError('HPACK: the header block is truncated');
     const bytes = block.subarray(this.#position, end);
     this.#position = end;
     if (!huffman) return bytes.toString('latin1');
     const text = decodeHuffman(bytes);
-    if (text === undefined) throw new HpackError('a malformed Huffman code');
+    if (text === undefined) throw new HpackError('HPACK: a Huffman code is malformed');
     return text;
   }
 
   #byte(block: Buffer): number {
     const byte = block[this.#position++];
-    if (byte === undefined) throw new HpackError('a header block that ends too early');
+    if (byte === undefined) throw new HpackError('HPACK: the header block is truncated');
     return byte;
   }
 }

@@ -35,7 +35,7 @@ export class BodyTooLarge extends Error {
   override readonly name = 'BodyTooLarge';
 
   constructor() {
-    super(`the body is larger than ${maxHttpBodyBytes} bytes`);
+    super(`the body is larger than ${maxHttpBodyBytes} bytes, or too much request data is in flight`);
   }
 }
 

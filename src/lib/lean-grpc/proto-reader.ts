@@ -37,7 +37,7 @@ export class ProtoReader {
       if (shift < 35) value |= shift < 28 ? (byte & 0x7f) << shift : (byte & 0x0f) << 28;
       if (byte < 0x80) return value >>> 0;
     }
-    return malformed('a number of more than ten bytes');
+    return malformed('a varint is longer than ten bytes');
   }
 
   bool(): boolean {
@@ -84,7 +84,7 @@ export class ProtoReader {
       } else high |= bits << (7 * index - 32);
       if (byte < 0x80) return (BigInt(high) << 32n) | BigInt(low >>> 0);
     }
-    return malformed('a number of more than ten bytes');
+    return malformed('a varint is longer than ten bytes');
   }
 
   /** Returns a view into the message, not a copy. */
@@ -127,20 +127,20 @@ export class ProtoReader {
         this.#take(4);
         break;
       default:
-        malformed(`wire type ${this.#wireType}`);
+        malformed(`wire type ${this.#wireType} is not supported`);
     }
   }
 
   /** Skips a length-delimited value and returns its start offset. */
   #length(): number {
-    if (this.#wireType !== 2) malformed(`field ${this.field} has wire type ${this.#wireType}`);
+    if (this.#wireType !== 2) malformed(`field ${this.field} has wire type ${this.#wireType}, expected 2`);
     const length = this.uint32();
     return this.#take(length);
   }
 
   #take(size: number): number {
     const start = this.#position;
-    if (size > this.#end - start) malformed(`${size} bytes wanted, ${this.#end - start} left`);
+    if (size > this.#end - start) malformed(`a field needs ${size} bytes, but only ${this.#end - start} are left`);
     this.#position += size;
     return start;
   }
@@ -156,5 +156,5 @@ function asBuffer(bytes: Uint8Array): Buffer {
 }
 
 function malformed(what: string): never {
-  throw new GrpcError(grpcStatus.internal, `the request is not the protobuf message that this method takes: ${what}`);
+  throw new GrpcError(grpcStatus.internal, `the data is not the expected protobuf message: ${what}`);
 }

@@ -129,7 +129,7 @@ export class MsgpackReader {
       case 0xdf:
         return this.#map(this.#unsigned(type === 0xde ? 2 : 4), depth);
       default:
-        throw new MsgpackError('a value of no known type');
+        throw new MsgpackError('a value has an unknown type byte');
     }
   }
 

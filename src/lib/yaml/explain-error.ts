@@ -12,7 +12,7 @@ export function explainError(text: string): string | undefined {
     const character = unseen.exec(near)?.[0];
     if (character !== undefined) {
       const code = character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
-      return `line ${index + 1} has a character that looks like a space but is not one (U+${code}): type a space there`;
+      return `line ${index + 1} has an invisible character that is not a plain space (U+${code}): replace it with a space`;
     }
   }
   return undefined;

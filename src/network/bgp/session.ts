@@ -33,7 +33,8 @@ const broken = 'the router has closed the connection';
  * The problem for a connection that closes before the router's OPEN. The usual cause is missing peer configuration, but
  * some routers also do this for a while after an error.
  */
-const unwanted = 'the router closes connections of this node at once: it must know the node as a peer';
+const unwanted =
+  'the router closed the connection before sending OPEN: check that it has this node configured as a peer';
 /** The session is closed if a router requests a route refresh while this much data is still unsent. */
 const maxUnsentBytes = 2 ** 20;
 const holdExpired = 4;
@@ -136,7 +137,7 @@ export class BgpSession {
 
   #handle(message: Message): void {
     if (message.type === 'notification') {
-      this.#fail(`the router refuses: ${explainNotification(message)}`);
+      this.#fail(`the router ended the session: ${explainNotification(message)}`);
       return;
     }
     if (message.type === 'open') {

@@ -125,7 +125,11 @@ function run(
     });
     child.on('error', reject);
     child.on('close', (code, signal) =>
-      resolve({ code: code ?? 1, output: Buffer.concat(chunks).toString(), error: error || `ended by ${signal}` }),
+      resolve({
+        code: code ?? 1,
+        output: Buffer.concat(chunks).toString(),
+        error: error || `ended by ${signal ?? `exit code ${code}`}`,
+      }),
     );
     // Ignore write errors if the program exits early. Its exit status reports the cause.
     child.stdin.on('error', () => undefined);

@@ -113,7 +113,9 @@ export function planPodNetwork(input: PodNetworkInput): PodNetworkPlan | undefin
       }
       const tunnelTo = sameFamily ?? addresses[0];
       if (tunnelTo === undefined || input.overlay === 'never') {
-        problems.push(`no route to ${destination} of node ${nameOf(node)}: ${tunnelTo ?? 'it has no address'}`);
+        problems.push(
+          `no route to ${destination} of node ${nameOf(node)}: ${tunnelTo === undefined ? 'it has no address' : 'it has no address of that IP family, and the overlay is "never"'}`,
+        );
         continue;
       }
       const gateway = firstOf(destination);

@@ -66,7 +66,7 @@ async function conntrack(args: readonly string[], logger: Logger): Promise<strin
     if (code !== 'ENOENT')
       logger.warn(
         { args, reason: stderr.trim() || String(error) },
-        'failed to delete the conntrack entries of stale UDP flows',
+        'failed to list or delete the conntrack entries of stale UDP flows',
       );
     else if (!reportedMissing) {
       logger.warn('the program "conntrack" is not installed: stale UDP flows of Services stay');

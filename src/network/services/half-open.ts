@@ -57,7 +57,7 @@ async function conntrack(args: string[], logger: Logger): Promise<string> {
     if (code !== 'ENOENT' && !(code === 1 && stderr.includes('0 flow entries')))
       logger.warn(
         { args, reason: stderr.trim() || String(error) },
-        'failed to delete the conntrack entries of connections to removed endpoints',
+        'failed to list or delete the conntrack entries of connections to removed endpoints',
       );
     return '';
   }
