@@ -94,7 +94,11 @@ class Explainer {
     if (pod) return this.#toPod(from, pod, numberOf(port));
     const service = kind === 'pod' ? undefined : this.#view.services.get(this.#qualified(rest));
     if (service) return this.#toService(from, service, port);
-    throw new UnknownTargetError(`there is no pod with an address and no Service "${this.#qualified(rest)}"`);
+    const missing = [
+      ...(kind === 'pod' || kind === '' ? ['pod with an address'] : []),
+      ...(kind === 'pod' ? [] : ['Service']),
+    ];
+    throw new UnknownTargetError(`there is no ${missing.join(' and no ')} "${this.#qualified(rest)}"`);
   }
 
   #toAddress(from: End, address: string, port: string | undefined): boolean {
@@ -163,7 +167,8 @@ class Explainer {
     if (backends.length === 0) {
       const known = slices.flatMap(({ endpoints }) => endpoints ?? []).length;
       const why = known > 0 ? `none of ${known} endpoints is ready` : 'no endpoints: does its selector match any pod?';
-      this.#say(`${why}; the service proxy rejects the connection`);
+      const isHeadless = service.spec?.clusterIP === 'None';
+      this.#say(`${why}; ${isHeadless ? 'its name does not resolve' : 'the service proxy rejects the connection'}`);
       return false;
     }
     this.#say(

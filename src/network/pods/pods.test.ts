@@ -103,6 +103,9 @@ describe('planPodNetwork', () => {
     expect(plan([own, node('lost', [], ['10.1.9.0/24'])])!.problems).toEqual([
       'no route to 10.1.9.0/24 of node lost: it has no address',
     ]);
+    expect(plan([own, node('six', ['2001:db8::9'], ['10.1.9.0/24'])], 'never')!.problems).toEqual([
+      'no route to 10.1.9.0/24 of node six: it has no address of that IP family, and the overlay is "never"',
+    ]);
   });
 });
 
