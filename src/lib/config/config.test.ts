@@ -57,7 +57,7 @@ test.each<[string | Uint8Array, string]>([
   ['{"name": "x"', 'line 1, column 13: the file ends too early'],
   [
     '{\n  "name": "x"\n  "port": 1 }',
-    'line 3, column 3: " is not expected here: a comma or a colon is missing before it',
+    'line 3, column 3: " is not expected here: check for a missing comma or colon before it',
   ],
   ['{ "name": }', 'line 1, column 11: "}" is not expected here'],
   ['{\n "name": "x }\n', 'line 2, column 10: a string has no closing "'],
@@ -66,7 +66,10 @@ test.each<[string | Uint8Array, string]>([
   ['{} {}', 'line 1, column 4: { is not expected here'],
   ['{ \u201cname\u201d: 1 }', 'line 1, column 3: typographic quotation marks (\u201c)'],
   ["{ 'name': 1 }", 'strings must be in double quotes (")'],
-  ['{ name: "x" }', 'name is not expected here: names and strings must be in double quotes (")'],
+  [
+    '{ name: "x" }',
+    'name is not expected here: check for a missing comma or colon, or for a name or string without double quotes',
+  ],
   ['name: x\nport: 1\n', 'it looks like YAML'],
   ['[]', 'expected a JSON object'],
   [Buffer.from('{\n"name": "Z\u00fcrich"}', 'latin1'), 'line 2 has characters that are not valid UTF-8'],

@@ -45,7 +45,7 @@ test.each([
 test('headers that are too long are refused', () => {
   const one = decoder();
   one.decode(Buffer.concat([hex('40 01 61 7f 81 1e'), Buffer.alloc(0x7f + 0x81 - 0x80 + 0x1e * 128, 0x78)]));
-  expect(() => one.decode(Buffer.alloc(64, 0xbe))).toThrow('headers of more than');
+  expect(() => one.decode(Buffer.alloc(64, 0xbe))).toThrow('the decoded headers exceed');
 });
 
 test('response headers and OK trailers become table references after their first use, even after errors', () => {

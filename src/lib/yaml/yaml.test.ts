@@ -93,8 +93,8 @@ o'
 });
 
 test.each([
-  ['a:\u00a01\nb: 2', 'line 1 has a character that looks like a space but is not one (U+00A0)'],
-  ['a:\n \u3000b: 1\n  c: 2', 'line 2 has a character that looks like a space but is not one (U+3000)'],
+  ['a:\u00a01\nb: 2', 'line 1 has an invisible character that is not a plain space (U+00A0)'],
+  ['a:\n \u3000b: 1\n  c: 2', 'line 2 has an invisible character that is not a plain space (U+3000)'],
   ['```yaml\na: 1\n```', 'line 1 is a Markdown code fence'],
   ['a: [\u00a0', 'at line 1'],
 ])('the text %j is rejected with an error that names the cause', (text, message) => {
