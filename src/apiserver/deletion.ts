@@ -126,9 +126,11 @@ function markDeleted(
 }
 
 function applyPropagation(definition: ResourceDefinition, object: KubernetesObject, request: DeleteRequest): void {
-  const policy = propagationPolicy(request) ?? (definition.orphansByDefault ? 'Orphan' : undefined);
-  if (policy === undefined) return;
   const meta = metaOf(object);
+  // A finalizer on the object overrides the kind's default, so a repeated request does not end a foreground deletion.
+  const orphans = definition.orphansByDefault && !meta.finalizers?.includes(foregroundFinalizer);
+  const policy = propagationPolicy(request) ?? (orphans ? 'Orphan' : undefined);
+  if (policy === undefined) return;
   const finalizers = (meta.finalizers ?? []).filter((one) => one !== foregroundFinalizer && one !== orphanFinalizer);
   if (policy === 'Foreground') finalizers.push(foregroundFinalizer);
   if (policy === 'Orphan') finalizers.push(orphanFinalizer);
