@@ -166,7 +166,21 @@ export class GarbageCollector {
     const dependents = this.#graph.dependents(uid);
     const action = planGarbage({ object, owners, dependents: dependents.map((dependent) => dependent.object) });
     await this.#execute(node, action, dependents);
+    for (const { reference, state } of owners) if (state === 'absent') this.#reportForeignOwner(object, reference);
     return undefined;
+  }
+
+  /** Records a warning if an absent owner exists in another namespace, as it does for a copy of a dependent. */
+  #reportForeignOwner(dependent: TypedObject, reference: OwnerReference): void {
+    const resource = this.#graph.resourceOf(reference);
+    if (!resource?.namespaced) return;
+    const { namespace } = dependent.metadata!;
+    const [owner] = this.#graph.informers.get(resource)?.byIndex('uid', reference.uid) ?? [];
+    if (!owner || owner.metadata?.namespace === namespace) return;
+    const message =
+      `The owner ${reference.kind} "${reference.name}" is not in namespace "${namespace}", and counts as deleted. ` +
+      'Remove metadata.ownerReferences when you copy an object to another namespace.';
+    this.#recorder.record(dependent, 'Warning', 'OwnerRefInvalidNamespace', message);
   }
 
   /** Carries out a foreground or orphaning deletion. */
@@ -183,6 +197,12 @@ export class GarbageCollector {
     const { found, hasUncached, unreadable } = await findDependents(client, this.#graph, object);
     const action = planGarbage({ object, owners: [], dependents: found.map((dependent) => dependent.object) });
     if (action.type === 'remove-finalizer' && unreadable.length > 0) this.#refuse(object, unreadable);
+    // Non-blocking dependents get one attempt while the owner still waits. Afterwards it counts as live again for as
+    // long as another finalizer or a grace period keeps it. A failure leaves the dependent until the owner is gone.
+    if (action.type === 'remove-finalizer' && isWaiting(object))
+      await inBursts(found, ({ object: { metadata } }) =>
+        this.reconcile(metadata!.uid!).catch(() => this.#queue.add(metadata!.uid!)),
+      );
     await this.#execute(node, action, found);
     return hasUncached ? { requeueAfterMs: uncachedRetryMs } : undefined;
   }
