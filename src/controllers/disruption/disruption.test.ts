@@ -162,6 +162,40 @@ describe('disruptionController', () => {
     await h.client.until(() => budget()?.status?.disruptionsAllowed === 1);
   });
 
+  it.each([
+    ['no selector', undefined, 0],
+    ['an empty selector', {}, 2],
+    ['a selector for a missing label', { matchExpressions: [{ key: 'app', operator: 'DoesNotExist' }] }, 1],
+  ])('with %s counts the right pods, including those without labels', async (_, selector, currentHealthy) => {
+    for (const labels of [{}, { app: 'web' }]) h.client.seed(resources.pods, podOf({ labels, readySinceMs: 0 }));
+    await h.client.idle();
+    h.client.seed(budgets, { ...budgetOf({}), spec: { minAvailable: 1, selector } });
+    await h.client.until(() => budget()?.status?.conditions !== undefined);
+    expect(budget()?.status).toMatchObject({ currentHealthy, expectedPods: currentHealthy });
+  });
+
+  it('keeps the conditions of other controllers', async () => {
+    const foreign = { type: 'Audited', status: 'True', reason: 'Done', message: '', lastTransitionTime: timestamp(0) };
+    h.client.seed(budgets, { ...budgetOf({ minAvailable: 1 }), status: { conditions: [foreign] } });
+    await h.client.until(() => budget()?.status?.currentHealthy !== undefined);
+    expect(budget()?.status?.conditions).toMatchObject([foreign, { type: 'DisruptionAllowed' }]);
+  });
+
+  it('does not overwrite an eviction that is recorded while it computes the status', async () => {
+    for (const name of ['a', 'b']) h.client.seed(resources.pods, ready(name));
+    const disruptedPods = { a: timestamp(clock.nowMs()) };
+    h.client.intercept = ({ subresource }) => {
+      if (subresource !== 'status') return;
+      h.client.intercept = undefined;
+      h.client.change<PodDisruptionBudget>(budgets, { namespace: 'default', name: 'web' }, (changed) => {
+        changed.status = { ...changed.status!, disruptedPods };
+      });
+    };
+    await h.client.create(budgets, budgetOf({ minAvailable: 1 }));
+    await h.client.until(() => budget()?.status?.conditions !== undefined);
+    expect(budget()?.status).toMatchObject({ disruptedPods, currentHealthy: 1, disruptionsAllowed: 0 });
+  });
+
   it('withdraws a DisruptionTarget condition that no deletion followed', async () => {
     const mark = (pod: Pod, reason: string) => {
       const condition = { type: 'DisruptionTarget', status: 'True', reason };

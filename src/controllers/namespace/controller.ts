@@ -2,7 +2,7 @@
  * Deletes the contents of a terminating namespace and then finalizes it. Emptiness is checked with the API server,
  * never with a cache. Nothing can be created in a terminating namespace, so an empty one stays empty.
  */
-import type { Namespace } from '../../api/generated/types/core-v1.ts';
+import type { Namespace, NamespaceCondition } from '../../api/generated/types/core-v1.ts';
 import { qualifiedResource } from '../../api/status.ts';
 import { resources, type TypedObject } from '../../api/types.ts';
 import type { ReconcileResult } from '../../client/work-queue.ts';
@@ -82,11 +82,24 @@ export function namespaceController(context: ControllerContext, options: Namespa
     if (goesOn && failures.length === 0) return reconcile(namespace);
     const plan = planNamespace({ namespace, remaining, failures, nowMs: loop.nowMs });
     if (plan.finalized) {
-      await gone(client.update(resources.namespaces, plan.finalized, 'finalize'));
+      await gone(finalize(plan.finalized, plan.conditions));
       finalized.set(name, uid);
     } else if (plan.conditions) await loop.writeStatus(namespace, { ...namespace.status, conditions: plan.conditions });
     if (failures.length > 0) throw new Error(`namespace "${name}" is not empty yet: ${failures.join(', ')}`);
     return plan.finalized ? undefined : { requeueAfterMs: retryMs };
+  }
+
+  /** Updates the conditions first if another finalizer keeps the namespace, because no later reconcile does. */
+  async function finalize(next: Namespace, conditions: NamespaceCondition[] | undefined): Promise<Namespace> {
+    const { spec, status } = next;
+    let { metadata } = next;
+    if (conditions && (spec?.finalizers?.length || metadata?.finalizers?.length)) {
+      const { name = '', uid, resourceVersion } = metadata!;
+      const patch = { metadata: { uid, resourceVersion }, status: { conditions } };
+      ({ metadata } = await client.patch<Namespace>(resources.namespaces, { name }, 'merge', patch, 'status'));
+    }
+    const body = { ...next, metadata, status: conditions ? { ...status, conditions } : status };
+    return client.update<Namespace>(resources.namespaces, body, 'finalize');
   }
 
   function contents(): DeletableResource[] {

@@ -103,3 +103,43 @@ it('deletes the other resources while one cannot be listed, and names that resou
   h.client.intercept = undefined;
   await h.client.until(() => found() === undefined);
 });
+
+it.each([
+  ['spec', { spec: { finalizers: ['kubernetes', 'example.com/audit'] } }, ['example.com/audit']],
+  ['metadata', { metadata: { name: 'team', finalizers: ['example.com/audit'] } }, []],
+])('reports that the contents are gone while a finalizer in its %s keeps the namespace', async (_, change, left) => {
+  h.client.change<Namespace>(resources.namespaces, { name: 'team' }, (team) => {
+    Object.assign(team, change, { metadata: { ...team.metadata, ...('metadata' in change && change.metadata) } });
+  });
+  await h.client.create(resources.configMaps, configMap('held', ['example.com/hold']));
+  await h.client.delete(resources.namespaces, { name: 'team' });
+  await h.client.until(() => condition('NamespaceFinalizersRemaining')?.startsWith('True') === true);
+  h.client.remove(resources.configMaps, { namespace: 'team', name: 'held' });
+  await h.client.until(() => (found()?.spec?.finalizers ?? []).length === left.length);
+  expect(found()?.spec?.finalizers ?? []).toEqual(left);
+  for (const type of ['NamespaceContentRemaining', 'NamespaceFinalizersRemaining'])
+    expect(condition(type)).toMatch(/^False/);
+});
+
+it('finalizes a namespace after a conflict', async () => {
+  h.client.intercept = ({ subresource }) => {
+    if (subresource !== 'finalize') return;
+    h.client.intercept = undefined;
+    throw new ApiError('Conflict', 'the object has been modified');
+  };
+  await h.client.delete(resources.namespaces, { name: 'team' });
+  await h.client.until(() => found() === undefined);
+  expect(h.client.intercept).toBeUndefined();
+});
+
+it('keeps the conditions of other controllers, and sums up finalizers across resources', async () => {
+  h.client.change<Namespace>(resources.namespaces, { name: 'team' }, (team) => {
+    team.status = { ...team.status, conditions: [{ type: 'Audited', status: 'True', reason: 'Done', message: 'ok' }] };
+  });
+  h.client.seed(resources.configMaps, configMap('a', ['example.com/hold']));
+  h.client.seed(resources.events, { metadata: configMap('b', ['example.com/hold']).metadata });
+  await h.client.delete(resources.namespaces, { name: 'team' });
+  await h.client.until(() => condition('NamespaceFinalizersRemaining') !== undefined);
+  expect(condition('NamespaceFinalizersRemaining')).toContain('example.com/hold in 2 resource instances');
+  expect(condition('Audited')).toBe('True Done: ok');
+});
