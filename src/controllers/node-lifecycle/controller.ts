@@ -21,7 +21,7 @@ import { FailureBackoff } from '../workloads/failure-backoff.ts';
 import { type EvictionPace, readinessOf } from './disruption.ts';
 import { EvictionGate, slowedIntervalMs } from './eviction-gate.ts';
 import { Liveness } from './liveness.ts';
-import { isAnyPodAwaited, isSameVerdict, type NodePlan, planNode, planPods } from './plan.ts';
+import { isAnyPodAwaited, isMarkedLost, isSameVerdict, type NodePlan, planNode, planPods } from './plan.ts';
 import { type LastSeen, Rounds } from './rounds.ts';
 import { timersAnnotation } from './taint-timers.ts';
 import { evictsPods } from './taints.ts';
@@ -128,7 +128,8 @@ export function nodeLifecycleController(
   });
   const pods = loop.watches<Pod>(resources.pods, ({ object, isGone }) => {
     const node = loop.objects.get(object.spec?.nodeName ?? '');
-    return !isGone && node && evictsPods(node) ? [node] : [];
+    // A late pod cache may deliver the NodeLost mark only after the node has returned and lost its taints.
+    return !isGone && node && (evictsPods(node) || isMarkedLost(object)) ? [node] : [];
   });
   pods.addIndexer('node', ({ spec }) => (spec?.nodeName ? [spec.nodeName] : []));
 
@@ -200,9 +201,13 @@ export function nodeLifecycleController(
       ...(isConfirmed ? evict : []).map((pod) => gone(remove(pod))),
       ...(timers === undefined ? [] : [saveTimers(node, timers)]),
     ]);
-    const failed = results.find((result) => result.status === 'rejected');
-    if (failed) throw failed.reason;
     const times = [requeueAfterMs, catchesUpForMs > 0 ? catchesUpForMs : undefined].filter((ms) => ms !== undefined);
+    const failed = results.find((result) => result.status === 'rejected');
+    if (failed) {
+      // The backoff for one pod's failed write must not delay what is due for the other pods.
+      if (times.length > 0) loop.wake([node], Math.min(...times));
+      throw failed.reason;
+    }
     return { requeueAfterMs: times.length > 0 ? Math.min(...times) : undefined };
   }
 

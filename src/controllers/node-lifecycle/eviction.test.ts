@@ -1,6 +1,7 @@
 /** Tests when pods are evicted from a tainted node. Tolerations count only time in which eviction was possible. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Event, Node, Pod, Taint, Toleration } from '../../api/generated/types/core-v1.ts';
+import { ApiError } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import { FakeApiClient } from '../../client/testing/fake-api-client.ts';
 import { contextFor, ManualClock } from '../testing/harness.ts';
@@ -386,5 +387,99 @@ describe('user-defined taints', () => {
     setTaints(taint('a'));
     await pass(3);
     expect(isEvicted()).toBe(false);
+  });
+});
+
+describe('a pod that meets a NoExecute taint', () => {
+  const repair = { key: 'repair', effect: 'NoExecute' };
+  const key = { namespace: 'default', name: 'guest' };
+  const change = (spec: Partial<Pod['spec']>) =>
+    client.change<Pod>(resources.pods, key, (pod) => void Object.assign(pod.spec!, spec));
+  beforeEach(() => void addNodes(2, 3_600));
+
+  it.each<[string, string, Toleration[], Partial<Pod['spec']>, string[]]>([
+    ['stays unscheduled', '', [], {}, []],
+    ['is bound to the node later', '', [], { nodeName: 'n0' }, ['guest']],
+    ['is bound to the node later and tolerates it', '', [{ operator: 'Exists' }], { nodeName: 'n0' }, []],
+    ['has its toleration shortened', 'n0', [forSeconds(600)], { tolerations: [forSeconds(4)] }, ['guest']],
+    ['has its toleration extended', 'n0', [forSeconds(5)], { tolerations: [forSeconds(600)] }, []],
+    ['tolerates it for longer than a date can express', 'n0', [forSeconds(2 ** 62)], {}, []],
+    ['tolerates only the effect NoSchedule', 'n0', [{ operator: 'Exists', effect: 'NoSchedule' }], {}, ['guest']],
+  ])('is evicted or kept if it %s', async (_, node, tolerations, later, expected) => {
+    addPod('guest', node, ...tolerations);
+    setTaints('n0', repair);
+    lead();
+    await pass(2);
+    change(later);
+    await pass(8);
+    expect(evicted()).toEqual(expected);
+  });
+
+  it('is evicted when its Node is created later', async () => {
+    addPod('guest', 'new');
+    lead();
+    await pass(2);
+    client.seed(resources.nodes, { ...nodeOf('new'), spec: { taints: [repair] } });
+    await pass(2);
+    expect(evicted()).toEqual(['guest']);
+    expect(client.all<Event>(resources.events)).toMatchObject([
+      { reason: 'TaintManagerEviction', involvedObject: { kind: 'Pod', ...key, uid: 'uid-guest' } },
+    ]);
+  });
+
+  it('is evicted on time while the eviction of another pod keeps failing', async () => {
+    addPod('protected', 'n0');
+    addPod('guest', 'n0', forSeconds(25));
+    client.intercept = (call) => {
+      if (call.verb === 'patch' && JSON.stringify(call.body).includes('uid-protected'))
+        throw new ApiError('Forbidden', 'denied by a webhook');
+    };
+    setTaints('n0', repair);
+    lead();
+    await pass(29);
+    expect(evicted()).toEqual(['guest']);
+    client.intercept = undefined;
+    await pass(61);
+    expect(evicted().sort()).toEqual(['guest', 'protected']);
+  });
+});
+
+describe('the readiness of a pod on a lost node', () => {
+  const readiness = (name: string) =>
+    client.find<Pod>(resources.pods, { namespace: 'default', name })?.status?.conditions?.[0]?.status;
+  beforeEach(() => {
+    addNodes(2, 3_600);
+    lose('n1');
+    lead();
+  });
+
+  it('becomes False after a failed write', async () => {
+    client.intercept = ({ verb, resource }) => {
+      if (verb === 'patch' && resource.resource === 'pods') throw new ApiError('InternalError', 'no quorum');
+    };
+    await pass(14);
+    expect(readiness('n1')).toBe('True');
+    client.intercept = undefined;
+    await pass(10);
+    expect([readiness('n0'), readiness('n1')]).toEqual(['True', 'False']);
+  });
+
+  it('becomes False if the pod appears after the loss', async () => {
+    await pass(14);
+    addPod('late', 'n1', forSeconds(3_600));
+    await pass(1);
+    expect(readiness('late')).toBe('False');
+  });
+
+  it('is restored if the pod cache catches up only after the node has returned', async () => {
+    await pass(2);
+    client.holdWatches(resources.pods);
+    await pass(12);
+    expect(readiness('n1')).toBe('False');
+    report('n1', 'True');
+    await pass(10);
+    client.releaseWatches();
+    await pass(3);
+    expect(readiness('n1')).toBe('True');
   });
 });

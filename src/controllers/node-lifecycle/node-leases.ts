@@ -1,5 +1,6 @@
-/** Derives the heartbeat age of nodes from their Lease renewals, which is how kubelets report liveness. */
+/** Derives the heartbeat age of nodes from their Lease renewals and status updates, as kubelets report it. */
 import type { Lease } from '../../api/generated/types/coordination-v1.ts';
+import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import type { InformerSet } from '../../client/informer-set.ts';
 import type { ApiClient } from '../../client/types.ts';
@@ -46,6 +47,14 @@ export function nodeLeases(
       if (metadata?.namespace === namespace) renewals.delete(metadata.name!);
     },
   });
+  /** When each node's status last showed a new heartbeat. A kubelet may post its status but fail to renew its Lease. */
+  const postedMs = new Map<string, number>();
+  informers.of<Node>(resources.nodes).addHandler({
+    update: (node, old) => {
+      if (heartbeatOf(node) !== heartbeatOf(old)) postedMs.set(node.metadata!.name!, clock.monotonicMs());
+    },
+    delete: ({ metadata }) => void postedMs.delete(metadata!.name!),
+  });
 
   /**
    * Checks all suspect nodes with one list request, once per silence. If the request fails, no node is declared lost.
@@ -65,8 +74,12 @@ export function nodeLeases(
     if (live) await confirm(nodes, live);
     const nowMs = clock.monotonicMs();
     return nodes.map((node) => {
-      const renewal = renewals.get(node);
-      return renewal ? nowMs - renewal.seenMs : -1;
+      const seenMs = [renewals.get(node)?.seenMs, postedMs.get(node)].filter((ms) => ms !== undefined);
+      return seenMs.length > 0 ? nowMs - Math.max(...seenMs) : -1;
     });
   };
+}
+
+function heartbeatOf({ status }: Node): string | undefined {
+  return status?.conditions?.find(({ type }) => type === 'Ready')?.lastHeartbeatTime;
 }

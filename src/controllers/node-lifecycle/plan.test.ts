@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Toleration } from '../../api/generated/types/core-v1.ts';
+import type { Taint, Toleration } from '../../api/generated/types/core-v1.ts';
 import { nodeOf, podOf } from '../testing/objects.ts';
 import { Liveness } from './liveness.ts';
 import { planNode, planPods } from './plan.ts';
@@ -79,6 +79,39 @@ describe('planNode', () => {
       'node.kubernetes.io/unschedulable:NoSchedule',
     ]);
     expect(plan({ ...nodeOf('n'), spec: { taints: taints! } }).taints).toEqual(others);
+  });
+
+  it.each([
+    ['NetworkUnavailable', 'network-unavailable'],
+    ['MemoryPressure', 'memory-pressure'],
+    ['DiskPressure', 'disk-pressure'],
+    ['PIDPressure', 'pid-pressure'],
+  ])("follows %s with a NoSchedule taint, and keeps a user's NoExecute taint of that key", (type, name) => {
+    const key = `node.kubernetes.io/${name}`;
+    const manual = { key, effect: 'NoExecute' };
+    const nodeWith = (status: string, taints: Taint[]) => {
+      const conditions = [...nodeOf('n').status!.conditions!, { type, status }];
+      return { ...nodeOf('n'), spec: { taints }, status: { conditions } };
+    };
+    const { taints } = plan(nodeWith('True', [manual]));
+    expect(taints).toMatchObject([manual, { key, effect: 'NoSchedule' }]);
+    expect(plan(nodeWith('False', taints!)).taints).toEqual([manual]);
+  });
+
+  it('marks a node that never reported Unknown only after the grace period', () => {
+    const bare = { ...nodeOf('n'), status: {} };
+    expect(plan(bare, graceMs).conditions).toBeUndefined();
+    const { conditions, isLost } = plan(bare, graceMs + 1);
+    expect(conditions).toMatchObject(Array(4).fill({ status: 'Unknown', reason: 'NodeStatusNeverUpdated' }));
+    expect(isLost).toBe(false);
+  });
+
+  it.each([
+    ['False', 'Unknown', 'unreachable'],
+    ['Unknown', 'False', 'not-ready'],
+  ] as const)('replaces both taints when Ready changes from %s to %s', (from, to, name) => {
+    const { taints } = plan({ ...nodeOf('n', to), spec: { taints: plan(nodeOf('n', from)).taints! } });
+    expect(taints?.map(({ key }) => key)).toEqual(Array(2).fill(`node.kubernetes.io/${name}`));
   });
 });
 

@@ -124,6 +124,11 @@ export function isSameVerdict(a: Node, b: Node): boolean {
 
 const lostReason = 'NodeLost';
 
+/** Whether this controller has marked the pod not ready. */
+export function isMarkedLost({ status }: Pod): boolean {
+  return status?.conditions?.some(({ type, reason }) => type === 'Ready' && reason === lostReason) ?? false;
+}
+
 function rewritten(pod: Pod, nodeReady: string | undefined, hasCaughtUp: boolean, nowMs: number): PodsPlan['rewrite'] {
   const lastTransitionTime = timestamp(nowMs);
   if (nodeReady === 'Unknown' && isReady(pod)) {
@@ -131,8 +136,7 @@ function rewritten(pod: Pod, nodeReady: string | undefined, hasCaughtUp: boolean
     return [{ pod, conditions: withReady(pod, { status: 'False', reason: lostReason, message, lastTransitionTime }) }];
   }
   // Agents report only changes, so a pod that still has the NodeLost reason is as ready as before the node was lost.
-  const isMarked = pod.status?.conditions?.some(({ type, reason }) => type === 'Ready' && reason === lostReason);
-  if (nodeReady === 'True' && hasCaughtUp && isMarked && !isDeleting(pod))
+  if (nodeReady === 'True' && hasCaughtUp && isMarkedLost(pod) && !isDeleting(pod))
     return [{ pod, conditions: withReady(pod, { status: 'True', lastTransitionTime }) }];
   return [];
 }

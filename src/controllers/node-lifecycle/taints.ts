@@ -19,6 +19,12 @@ const managed = new Set([notReadyTaint, unreachableTaint, unschedulableTaint, ..
 /** The default toleration that admission adds to pods for not-ready and unreachable nodes. */
 const defaultTolerationMs = 300_000;
 
+/** Whether the controller sets this taint. The same key with any other effect belongs to the user. */
+function isManaged({ key, effect }: Taint): boolean {
+  if (effect === 'NoExecute') return key === notReadyTaint || key === unreachableTaint;
+  return effect === 'NoSchedule' && managed.has(key);
+}
+
 export function evictsPods({ spec }: Node): boolean {
   return spec?.taints?.some(({ effect }) => effect === 'NoExecute') ?? false;
 }
@@ -44,7 +50,6 @@ export function wantedTaints(
     const key = pressureTaints[type];
     if (key && status === 'True') wanted.push([key, 'NoSchedule']);
   }
-  const isManaged = ({ key, effect }: Taint) => managed.has(key) && effect !== 'PreferNoSchedule';
   return [
     ...present.filter((taint) => !isManaged(taint)),
     ...wanted.map(
