@@ -48,7 +48,7 @@ export async function applyObject(
   before: string | undefined,
 ): Promise<Applied> {
   const name = addon.metadata!.name!;
-  // Keep a Job's inventory entry if the apply fails, so that the record of its run is not lost.
+  // If the apply fails, a Job keeps its earlier fingerprint, so that the inventory still records its run.
   const kept = isJob(manifest) && before ? { applied: before } : {};
   try {
     const found = await cluster.get(reference);

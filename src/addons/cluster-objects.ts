@@ -27,13 +27,13 @@ export class ClusterObjects {
     return [...this.#builtIn, ...this.#custom().map((one) => ({ ...one, isCustom: true }))];
   }
 
-  /** Returns the served kind with the cluster's storage version, regardless of the version in the reference. */
+  /** Returns the served kind that has the reference's group and kind. The reference's version is ignored. */
   kindOf({ apiVersion, kind }: Pick<ObjectReference, 'apiVersion' | 'kind'>): ServedKind | undefined {
     const group = groupOf(apiVersion);
     return this.kinds().find((one) => one.group === group && one.kind === kind);
   }
 
-  /** Undefined if the object or its kind does not exist. */
+  /** Returns the object, or undefined if the object or its kind does not exist. */
   async get(reference: ObjectReference): Promise<TypedObject | undefined> {
     const kind = this.kindOf(reference);
     const namespace = kind?.namespaced ? reference.namespace : undefined;

@@ -122,7 +122,7 @@ export class AddonController implements Runnable {
       // A Service's problem is listed after those of workloads, because it usually only waits for their pods.
       if (state) (kind.kind === 'Service' ? unserved : unready).push(about(state));
     }
-    // A rejected object may be the replacement of a removed one, so nothing is pruned until all are accepted.
+    // Prune only if no object was rejected, because a rejected object may be the replacement of a removed one.
     const removed = [...entries.values()];
     const pruned = refused.length === 0 ? await prune(this.#cluster, addon.metadata!.name!, removed) : undefined;
     const problems = [...unready, ...refused, ...unserved, ...(pruned?.problem ? [pruned.problem] : [])];

@@ -65,7 +65,7 @@ export function objectProblem(
   if (object.metadata?.deletionTimestamp) return waiting('it is being deleted');
   const { status } = object as { status?: { observedGeneration?: number } };
   const reportsGeneration = kind === 'HelmChart' || status?.observedGeneration !== undefined;
-  // The object's conditions still describe an older spec.
+  // Wait if the conditions of a custom resource still describe an older spec.
   if (isCustom && reportsGeneration && !isObserved(object))
     return waiting('its controller has not seen the change yet');
   const failed = findCondition(object, 'Failed', 'True');

@@ -15,7 +15,8 @@ export interface Pruned {
 }
 
 /**
- * Custom resources are deleted first and must be gone before the rest, because their finalizers need their operator.
+ * Deletes the entries' objects in descending stage order. Custom resources must be gone before anything else is
+ * deleted, because their finalizers need their operator.
  */
 export async function prune(
   cluster: ClusterObjects,

@@ -106,5 +106,7 @@ export interface Addon extends TypedObject {
   readonly status?: AddonStatus | undefined;
 }
 
-/** A problem that only a change by the user can resolve. */
+/**
+ * A problem with an add-on or chart whose message is meant for the user. Most such problems need a change by the user.
+ */
 export class AddonError extends Error {}

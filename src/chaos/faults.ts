@@ -5,7 +5,9 @@ import type { ChaosTarget, FaultKind, Link, LinkShape } from './types.ts';
 export interface Injected {
   /** The affected masters and the parameters, for the timeline. */
   readonly detail: string;
-  /** Whether no healthy majority is left. Undefined: the fault takes out one master. */
+  /**
+   * Whether no healthy majority is left. If undefined, the fault takes out one master, so the cluster's size decides.
+   */
   readonly breaksQuorum?: boolean | undefined;
   heal(): Promise<void>;
 }
@@ -22,7 +24,7 @@ export interface FaultContext {
   readonly prng: Prng;
 }
 
-/** The probability that a fault on a single master targets the leader. */
+/** The probability with which most single-master faults choose the leader instead of a random master. */
 const leaderChance = 0.7;
 const slowSyncMs = [20, 400] as const;
 const allSlowSyncsMs = [50, 250, 400] as const;
@@ -166,7 +168,10 @@ const faults: Record<FaultKind, (context: FaultContext) => Promise<Injected>> = 
   },
 };
 
-/** Slows every master down and kills the leader: slow hardware breaks elections long before it breaks replication. */
+/**
+ * Slows every master down, and kills the leader if the cluster can fail over. Slow hardware breaks elections long
+ * before it breaks replication.
+ */
 async function slowFailover(
   context: FaultContext,
   what: string,

@@ -34,7 +34,9 @@ export interface Measures {
   readonly operations: { readonly done: number; readonly refused: number; readonly unknown: number };
   /** Why operations were refused or have an unknown outcome, the most frequent reason first. */
   readonly failures: readonly FailureCount[];
-  /** Latencies of completed operations. A fault lasts until it is fully healed. */
+  /**
+   * The latencies of completed operations that began or ended during a fault. A fault lasts until it is fully healed.
+   */
   readonly duringFaults: Latencies;
   readonly betweenFaults: Latencies;
   /** The longest periods without an acknowledged write, longest first. */
@@ -47,7 +49,7 @@ export interface Measures {
 
 const shownGaps = 5;
 const shownFailures = 5;
-/** A gap that starts within this time after a fault is attributed to that fault. */
+/** A gap that starts within this time after the end of a fault is still attributed to that fault. */
 const aftermathMs = 1_000;
 
 export function measure(

@@ -35,7 +35,7 @@ export interface NemesisOptions {
   readonly onFault?: (fault: FaultRecord) => void;
 }
 
-/** Generous, because the master must start and catch up on a machine that may be busy. */
+/** The timeout is long, because the master must start and catch up on a machine that may be busy. */
 const servingTimeoutMs = 90_000;
 const pollMs = 20;
 

@@ -51,7 +51,8 @@ export function planFaults(options: PlanOptions): PlannedFault[] {
   if (options.faults.length === 0) return [];
   const prng = new Prng(options.seed);
   const planned: PlannedFault[] = [];
-  // Every kind runs once before any repeats, so that short runs also cover all kinds.
+  // Every entry of `options.faults` is drawn once before any is drawn again, so that a short run covers as many kinds
+  // as possible.
   let bag: FaultKind[] = [];
   for (let atMs = quietStartMs; ; atMs += Math.round(options.everyMs * (0.5 + prng.float()))) {
     if (bag.length === 0) bag = shuffled(options.faults, prng);

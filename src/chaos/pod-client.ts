@@ -98,7 +98,10 @@ function podOf(namespace: string, image: string): Pod {
   };
 }
 
-/** A line is written when its connection has ended, so the connection started one pause after the previous line. */
+/**
+ * Parses the pod's log. A line is written when its connection has ended, so each connection is dated one pause after
+ * the previous line.
+ */
 export function parseConnections(log: string, sinceMs: number): PodConnection[] {
   const lines = [...log.matchAll(/^(\S+) (ok|failed)$/gm)];
   return lines

@@ -206,7 +206,7 @@ class Side {
   }
 
   /**
-   * Waits until every watch has delivered the latest write or has been reopened, or until that write is older than
+   * Waits until every watch has reacted to the latest write (see `hasReacted`), or until that write is older than
    * `maxStaleMs`.
    */
   async untilWatchesReact(maxStaleMs: number | undefined, signal: AbortSignal): Promise<void> {

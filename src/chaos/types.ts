@@ -51,7 +51,7 @@ export class OutcomeError extends Error {
 }
 
 /**
- * One client's connection to a key-value store. It never retries a request, and every failed call throws an
+ * One client's connection to a key-value store. It never retries a request. If `perform` or `list` fails, it throws an
  * {@link OutcomeError}.
  */
 export interface RegisterStore {

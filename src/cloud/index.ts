@@ -48,7 +48,7 @@ export interface CloudOptions {
   readonly podCidr: string;
   /** Returns the nodes that other nodes cannot reach. */
   readonly cutOff?: () => ReadonlySet<string>;
-  /** Pass the same history in every term of this master. */
+  /** The history of the node groups. Pass the same object each time this master becomes the leader. */
   readonly groupHistory?: GroupHistory | undefined;
   readonly clock: Clock;
   readonly logger: Logger;

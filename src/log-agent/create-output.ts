@@ -10,7 +10,7 @@ import {
 } from './outputs/index.ts';
 
 /**
- * Secret references must already be resolved.
+ * Creates the output. The caller must have resolved the Secret references; one that remains counts as missing.
  *
  * @throws Error that describes the problem
  */

@@ -9,7 +9,10 @@ import { Positions } from './files/positions.ts';
 import type { LogRecord } from './record.ts';
 import { Shipper } from './shipping/shipper.ts';
 
-/** An audit event may hold a request and its response. A longer line is passed to `read` in pieces. */
+/**
+ * The limit is high because an audit event may hold a request and its response. A longer line is passed to `read` in
+ * pieces.
+ */
 const maxLineBytes = 8 * 1024 * 1024;
 
 export interface FileShipperOptions {

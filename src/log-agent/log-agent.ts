@@ -231,7 +231,7 @@ export class LogAgent {
   async podRemoved({ namespace, name, uid }: Pick<LoggedPod, 'namespace' | 'name' | 'uid'>): Promise<void> {
     const { logsRoot, podOf } = this.#options;
     await this.#started;
-    // If no master knows the pod any more, its labels are unknown.
+    // Fall back to a pod without labels if this node has no metadata for it.
     const known = [...this.#containers.values()].find((one) => one.pod.uid === uid && !one.isRemoved);
     const pod = known?.pod ?? podOf(uid) ?? { namespace, name, uid, labels: {}, annotations: {}, images: {} };
     const folder = join(logsRoot, `${namespace}_${name}_${uid}`);
@@ -266,8 +266,8 @@ export class LogAgent {
   }
 
   /**
-   * Moves the pod's logs to `.removed/`. Returns undefined if there are none or the move fails; in that case they are
-   * deleted with the pod.
+   * Moves the pod's logs to `.removed/`. Returns undefined if there are none, or if the move fails, in which case the
+   * logs are deleted with the pod.
    */
   async #take(folder: string, pod: LoggedPod): Promise<RemovedLog | undefined> {
     const { clock, logger } = this.#options;

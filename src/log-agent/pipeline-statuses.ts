@@ -116,7 +116,8 @@ export class PipelineStatuses {
       known.written = { problem, drops };
       known.failures = 0;
     } catch (error) {
-      // The pipeline is gone, or no longer runs on this node. Its next state change starts a new attempt.
+      // Stop retrying if the pipeline is gone or this node may no longer write its status. The pipeline's next state
+      // change starts a new attempt.
       if (isReason(error, 'NotFound') || isReason(error, 'Forbidden')) {
         known.cancelTimer = undefined;
         return;

@@ -33,10 +33,13 @@ export interface LogRecord {
   readonly source: LogSource;
   /** Unique per event and stable across resends, so that receivers can drop duplicates. */
   readonly id: string;
-  /** Nanoseconds since 1970, as the runtime wrote them. */
+  /** The event's time in nanoseconds since 1970. */
   readonly timeNs: bigint;
   readonly stream: 'stdout' | 'stderr' | '';
-  /** The event's original text, with multiple lines joined by newlines. Empty if the fields contain all of it. */
+  /**
+   * The event's text after the rules have been applied, with multiple lines joined by newlines. Empty if the fields
+   * contain all of it.
+   */
   readonly text: string;
   /** The parsed fields, after the rules have been applied. */
   readonly fields: Readonly<Record<string, FieldValue>>;

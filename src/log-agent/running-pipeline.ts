@@ -34,7 +34,7 @@ export function nameOf({ metadata }: LogPipeline): string {
   return `${metadata.namespace}/${metadata.name}`;
 }
 
-/** A pipeline sends only lines written after its creation. */
+/** Returns the pipeline's creation time, because a pipeline sends only lines written after it. */
 export function sinceMsOf({ metadata }: LogPipeline): number {
   return Date.parse(metadata.creationTimestamp ?? '') || 0;
 }

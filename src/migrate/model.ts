@@ -115,7 +115,7 @@ export interface MigrationOptions {
   readonly dropTraefikConfig?: boolean;
 }
 
-/** A failure whose message tells the user what to do. */
+/** A failure of the migration whose message is meant for the user. */
 export class MigrationError extends Error {
   override readonly name = 'MigrationError';
 }

@@ -30,7 +30,10 @@ export class ObjectWriter {
     this.#warn = warn;
   }
 
-  /** @returns the object in the target. Another client may have created it since the plan was computed. */
+  /**
+   * Creates the object unless it exists, and returns the object in the target. Another client may have created it since
+   * the plan was computed.
+   */
   async write(copy: Copy): Promise<KubernetesObject> {
     const object = copy.present ?? (await this.#create(copy));
     this.#written.set(copy.id, object);

@@ -15,9 +15,9 @@ const tooMany = 429;
 const notFound = 404;
 
 /**
- * Requests an eviction. Returns why it is currently blocked, or an empty string if it was accepted.
+ * Requests an eviction. Returns why it is currently blocked, or an empty string if it was accepted or the pod is gone.
  *
- * @throws Failure for errors that waiting will not resolve
+ * @throws Failure for any other error response
  */
 export async function evict(pod: KubernetesObject, isTrial = false, signal?: AbortSignal): Promise<string> {
   const { name, namespace = '', uid } = pod.metadata;

@@ -26,7 +26,7 @@ export async function findVersions(
     return found;
   };
   if (Number(latest) <= 1) return [object];
-  // If the object is older than the history, it has only its current version.
+  // If the object's last change is older than the history, only its current version is returned.
   const versions = await fromOldest((from) => (Number(from) < Number(latest) ? follow(from) : [object]));
   const beforeFirst = String(Number(versions[0]?.metadata.resourceVersion) - 1);
   const path = pathWith({ resourceVersion: beforeFirst, resourceVersionMatch: 'Exact' });

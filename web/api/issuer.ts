@@ -58,7 +58,7 @@ async function renew(): Promise<boolean> {
   if (!localStorage.getItem(renewableKey)) return false;
   return navigator.locks.request(renewableKey, async () => {
     try {
-      // Another tab may have renewed the session meanwhile.
+      // Check the session first, because another tab may have renewed it meanwhile.
       const found = await fetch(sessionPath);
       if (found.ok && (await found.json()).renewInMs > 0) return true;
       const answer = await fetch(sessionPath, { method: 'PUT' });

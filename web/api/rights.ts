@@ -85,7 +85,10 @@ export function mayGetPath(path: string): boolean {
   );
 }
 
-/** Without a `name`, the check is for all objects, so rules with `resourceNames` do not match. */
+/**
+ * Whether the rules allow `verb` on the resource. Without a `name`, the check is for all objects, so rules with
+ * `resourceNames` do not match.
+ */
 export function allows(
   given: Rules | undefined,
   verb: string,

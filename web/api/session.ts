@@ -33,7 +33,7 @@ export async function signIn(by: { readonly token: string } | { readonly code: s
   await call(sessionPath, { method: 'POST', body: by });
 }
 
-/** `cleanUp` runs once the session has ended, before the page reloads. */
+/** Signs out and reloads the page. `cleanUp` runs once the session has ended, before the reload. */
 export async function signOut(cleanUp: () => void): Promise<void> {
   await call(sessionPath, { method: 'DELETE' });
   cleanUp();

@@ -57,7 +57,10 @@ export function bulkActionsOf({ id, kind }: Pick<Kind, 'id' | 'kind'>): BulkActi
 
 export const verbOf = ({ patch }: BulkAction): string => (patch ? 'patch' : 'delete');
 
-/** The UID makes the request fail if the object was recreated after the user selected it. */
+/**
+ * Builds the request for one row. It includes the UID, so that it fails if the object was recreated after the user
+ * selected it.
+ */
 export function changeOf({ patch }: BulkAction, kind: Kind, { namespace, name, uid }: Row, nowMs: number): Change {
   if (!name || !uid) throw new Error('The object has no name or UID.');
   const path = pathOf(kind, namespace, name);

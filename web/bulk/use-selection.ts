@@ -8,7 +8,7 @@ export interface RowSelection {
   /** True if no further row can be selected. */
   readonly isFull: boolean;
   readonly has: (row: Row) => boolean;
-  /** With `isRange`, also toggles the rows up to the one that was toggled last. */
+  /** Toggles the row. With `isRange`, the rows between it and the row that was toggled last get the same new state. */
   readonly toggle: (index: number, isRange?: boolean) => void;
   readonly add: (from: number, to: number) => void;
   readonly selectAll: () => void;

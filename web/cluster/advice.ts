@@ -15,7 +15,7 @@ export interface Advice {
  * earlier.
  */
 const lateShare = 1 / 6;
-/** The most names to list. One process may simulate thousands of nodes. */
+/** The maximum number of names to list. There may be thousands, for example with simulated nodes. */
 const maxNamed = 5;
 
 const isLate = ({ beginsMs, endsMs }: Certificate, nowMs: number) => endsMs - nowMs < (endsMs - beginsMs) * lateShare;

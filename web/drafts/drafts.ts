@@ -30,7 +30,7 @@ function browserStorage(): DraftStorage | undefined {
   try {
     return sessionStorage;
   } catch {
-    // The browser blocks storage, or a master is rendering the first view.
+    // Storage is unavailable if the browser blocks it, or if a master is rendering the first view.
     return undefined;
   }
 }

@@ -56,7 +56,7 @@ export function withEdits(object: KubernetesObject, isSecret: boolean, edits: Ed
   return { ...rest, ...Object.fromEntries(filled) };
 }
 
-/** Restores CRLF line endings if the original had them, because a textarea converts them to line feeds. */
+/** Restores CRLF line endings if the original had only those, because a textarea converts them to line feeds. */
 function withLineEndsOf(before: string, text: string): string {
   return /\r\n/.test(before) && !/[^\r]\n/.test(before) ? text.replace(/\r?\n/g, '\r\n') : text;
 }

@@ -86,7 +86,8 @@ export async function* attemptLog(options: AttemptLogOptions): AsyncGenerator<re
         attempt = { ...attempt, keptLog: kept };
         continue;
       }
-      // The attempt has been replaced or its pod is gone, so its log no longer exists. End without an error.
+      // If the attempt has been replaced or its pod is gone, an error response means that its log no longer exists. End
+      // without an error.
       if (error instanceof Failure && isReplaced) return;
       if (signal.aborted || error instanceof Failure) throw error;
       await pause(retryPauseMs);

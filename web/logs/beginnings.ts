@@ -28,7 +28,9 @@ export const beginnings: readonly Choice[] = [
   { id: 'all', title: 'From the beginning', beginning: () => ({ sinceTime: new Date(0).toISOString() }) },
 ];
 
-/** `id` is the ID of a choice, or a timestamp. */
+/**
+ * Returns where to start reading. `id` is the ID of a choice or a timestamp; anything else selects the first choice.
+ */
 export function beginningOf(id: string, nowMs: number): Beginning {
   const chosen = beginnings.find((one) => one.id === id);
   if (chosen) return chosen.beginning(nowMs);

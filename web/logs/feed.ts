@@ -57,7 +57,10 @@ export class LogFeed {
     this.#options = options;
   }
 
-  /** Sets the current attempts. One that appears after the first call is read from its beginning. */
+  /**
+   * Sets the current attempts, and starts reading the new ones. A container that starts later is read from its first
+   * line, up to the line limit.
+   */
   follow(attempts: readonly Attempt[]): void {
     this.#attempts = new Map(attempts.map((attempt) => [attempt.id, attempt]));
     this.#beginNext();

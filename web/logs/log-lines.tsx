@@ -5,7 +5,7 @@ import { pieces } from './find.ts';
 import { lineLayout } from './layout.ts';
 import type { LogLine } from './line.ts';
 
-/** Must match the style sheet. */
+/** The line height and the padding must match the style sheet. */
 const linePx = 18;
 const paddingPx = 12;
 const spareLines = 20;

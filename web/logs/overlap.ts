@@ -22,7 +22,7 @@ export class Overlap {
     this.#repeated = this.#known.length > 0 ? 0 : undefined;
   }
 
-  /** Returns the lines that are new. `isGap` means that lines are missing before them. */
+  /** Returns the lines that are new. `isGap` means that lines may be missing before them. */
   take(lines: readonly string[]): { readonly fresh: readonly string[]; readonly isGap: boolean } {
     let isGap = false;
     let at = 0;

@@ -5,7 +5,10 @@ import { Lazy } from './lazy.tsx';
 
 const load = async () => (await import('../logs/deleted-list.tsx')).DeletedList;
 
-/** Shown only to users who may read the logs of all pods in the namespace. */
+/**
+ * Opens the list of deleted pods that still have logs. The button is shown only to users who may read the logs of all
+ * pods in the namespace.
+ */
 export function DeletedLogsButton({ pods, namespace }: { pods: Kind; namespace: string }) {
   const isOpen = useSignal(false);
   if (!may('get', pods, { namespace }, 'log')) return null;

@@ -4,7 +4,7 @@ import { useEffect } from 'preact/hooks';
 import { persist } from '../api/persist.ts';
 
 interface LazyProps<P extends object> {
-  /** Must not change: only the first value is used. */
+  /** Loads the component. It is called only on mount, so later values of this prop are ignored. */
   readonly load: () => Promise<ComponentType<P>>;
   readonly props: P;
 }

@@ -13,7 +13,7 @@ interface RestoreButtonProps {
   readonly object?: KubernetesObject | undefined;
 }
 
-/** Shown only to users who may create objects of this kind. */
+/** Opens the restore dialog. The button is shown only to users who may create objects of this kind. */
 export function RestoreButton({ text, ...props }: RestoreButtonProps) {
   const isOpen = useSignal(false);
   if (!may('create', props.kind, { namespace: props.namespace })) return null;

@@ -10,7 +10,7 @@ import { useThrottled } from './use-throttled.ts';
 
 const refreshMs = 2_000;
 
-/** Undefined if the cluster lacks the kind or the user may not list it. */
+/** Returns the API path of the kind's list, or undefined if the cluster lacks the kind or the user may not list it. */
 export function listPath(id: string, namespace: string): string | undefined {
   const kind = kindById(id);
   return kind && mayList(kind, namespace) ? pathOf(kind, namespace) : undefined;
@@ -32,7 +32,8 @@ export function useLiveObjects<T>(path: string | undefined, fieldSelector = ''):
     persist(() => getJson<{ items: T[] }>(url, { signal }), undefined, signal).then(
       (list) => (items.value = list.items),
       () => {
-        // Show an empty list after a rejection, which means that the kind or the user's permission has been removed.
+        // Show an empty list if the server rejects the request, as when the kind or the user's permission has been
+        // removed.
         if (!signal.aborted) items.value = [];
       },
     );

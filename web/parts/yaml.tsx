@@ -19,7 +19,7 @@ interface YamlDraft {
   readonly text: string;
 }
 
-/** A Secret is shown only on request. */
+/** The YAML tab. A Secret's YAML is shown only after the user clicks a button. */
 export function Yaml(props: TabProps) {
   const isRevealed = useSignal(props.kind.id !== 'secrets');
   if (!isRevealed.value) {

@@ -32,7 +32,7 @@ export function totalUsage(containers: ReadonlyMap<string, Usage>): Usage {
   return { cpuCores: sum('cpuCores'), memoryBytes: sum('memoryBytes') };
 }
 
-/** Uses the units of `kubectl top`, which are also those of requests and limits. */
+/** Formats cores in millicores, as `kubectl top` does. */
 export const formatCpu = (cores: number): string => `${Math.round(cores * 1_000)}m`;
 
 export function formatMemory(bytes: number): string {

@@ -126,8 +126,8 @@ export function readStatus({ status, reason, message = '', details }: Status, er
 }
 
 /**
- * Browsers do not reveal why a WebSocket was rejected, so this repeats it as a plain request, which gets the same
- * error.
+ * Returns why a WebSocket was rejected. Browsers do not reveal that, so the request is repeated as a plain one, which
+ * gets the same error.
  */
 async function reasonOf(path: string): Promise<string> {
   const isAnswered = () => 'the server rejected the connection';

@@ -31,7 +31,7 @@ export function relatedTo(kind: string, { metadata, spec }: KubernetesObject): R
       return [{ kind: 'pods', fieldSelector: `spec.nodeName=${name}`, owned: false }];
     case 'services': {
       const matchLabels = selector as Record<string, string> | undefined;
-      // A Service without a selector has manually managed endpoints.
+      // A Service without a selector has no related pods, because its endpoints are managed manually.
       return matchLabels ? [{ kind: 'pods', labelSelector: formatSelector({ matchLabels }), owned: false }] : [];
     }
     default:

@@ -40,7 +40,7 @@ async function podNamed(namespace: string | undefined, name: string, signal: Abo
   try {
     return await getJson<Pod>(pathOf(kindById('pods')!, namespace, name), { signal });
   } catch (error) {
-    // The pod has just been deleted, or the user may not get it.
+    // Skip a pod that has just been deleted, or that the user may not get.
     if (error instanceof Failure && error.isFinal) return undefined;
     throw error;
   }

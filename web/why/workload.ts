@@ -6,7 +6,7 @@ import type { Reason, Warning } from './reasons.ts';
 const conditionOf = ({ status }: KubernetesObject, type: string, value = 'True') =>
   status?.conditions?.find((one) => one.type === type && one.status === value);
 
-/** False if the object's own status shows that there is nothing to explain. */
+/** Whether the object may be unhealthy. False if its own status shows that there is nothing to explain. */
 export function mayBeUnhealthy(kind: string, object: KubernetesObject): boolean {
   const [spec, status] = [Object(object.spec), Object(object.status)];
   if (kind === 'pods') return status.phase !== 'Succeeded' && !conditionOf(object, 'Ready');

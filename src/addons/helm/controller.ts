@@ -49,8 +49,8 @@ const workers = 2;
 /** No watch covers a release's revisions or objects, so a chart that is blocked by them is polled. */
 const recheckMs = 30_000;
 /**
- * The wait between creating a release's guard (see `guard.ts`) and counting its revisions. It lets writes finish that
- * another master admitted before it saw the guard.
+ * The wait between creating a release's guard (see `guard.ts`) and counting the release's revisions. Another master may
+ * have admitted a write before it saw the guard, and the wait lets that write finish.
  */
 const guardSettleMs = 2_000;
 /** The finalizers that this controller removes. A HelmChart that was copied from k3s still has k3s' finalizer. */
@@ -64,7 +64,7 @@ export class HelmController implements Runnable {
   readonly #definitions: Informer<TypedObject>;
   readonly #configs: Informer<HelmChartConfig>;
   readonly #unusedConfigs: Runnable;
-  /** For each chart key, when this controller first saw a guard that is not yet recorded in the status. */
+  /** When this controller first saw each guard that is not yet recorded in the chart's status, by chart key. */
   readonly #newGuards = new Map<string, { readonly id: string; readonly sinceMs: number }>();
 
   constructor(context: ControllerContext, cluster: ClusterObjects) {
@@ -120,7 +120,7 @@ export class HelmController implements Runnable {
       if (deletionTimestamp) return this.#finish(chart);
       return this.#report(chart, chart.status?.run, failure('run "trimast addon enable helm" first'));
     }
-    // Wait for Ready, because only then is the admission policy for these kinds in place.
+    // Wait until the helm add-on is Ready, because only then is the admission policy for HelmCharts in place.
     if (addon.status?.phase !== 'Ready') return undefined;
     if (!deletionTimestamp && !finalizers.includes(uninstallFinalizer)) {
       await this.#loop.patch(chart, { metadata: { resourceVersion, finalizers: [...finalizers, uninstallFinalizer] } });

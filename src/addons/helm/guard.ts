@@ -43,7 +43,7 @@ export async function removeGuard(client: ApiClient, chartKey: string): Promise<
 
 function policySpec(chart: HelmChart): object {
   const { namespace, name } = releaseOf(chart);
-  // Helm finds revisions by their labels, and a single one by its name.
+  // Match both labels and name, because Helm lists revisions by their labels and reads a single revision by its name.
   const pattern = `^sh.helm.release.v1.${name}.v[0-9]+$`.replaceAll('.', '[.]');
   const isRevision = (secret: string) => {
     const hasLabel = (key: string, value: string) => `${secret}.metadata.?labels[?'${key}'].orValue('') == '${value}'`;
@@ -73,7 +73,8 @@ function policySpec(chart: HelmChart): object {
     ],
     validations: [
       {
-        // Deleting a revision would make an older one current. The namespace controller may delete everything.
+        // Deletion is guarded too, because it would make an older revision current. The namespace controller still
+        // passes, because it may delete every resource.
         expression:
           "authorizer.group('*').resource('*').check(request.operation == 'DELETE' ? 'delete' : '*').allowed()",
         reason: 'Forbidden',

@@ -9,7 +9,7 @@ export interface Observation {
   readonly run: ChartRun | undefined;
   /** The state of that run's Job, or undefined if the Job does not exist. */
   readonly job: JobState | undefined;
-  /** The digest of Helm's current desired inputs. */
+  /** The digest of the inputs that the chart currently specifies. */
   readonly inputs: string;
   readonly maxRetries: number | undefined;
   readonly nowMs: number;

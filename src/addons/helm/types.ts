@@ -68,7 +68,7 @@ export interface ChartCondition {
 export interface ChartRun {
   /** The run's sequence number. 0 means that the release was adopted and no Job has run. */
   readonly number: number;
-  /** A digest of all of Helm's inputs. */
+  /** A digest of Helm's arguments and files, and of the chart's settings for the pod. The image is not included. */
   readonly inputs: string;
   readonly state: 'Running' | 'Succeeded' | 'Failed';
   /** The number of consecutive failed runs with these inputs. `error` and `failedAt` describe the last one. */

@@ -43,7 +43,7 @@ export function lastUnverified(chart: HelmChart, revisions: readonly Secret[], l
   return isUntouched ? 0 : revisions.reduce((highest, one) => Math.max(highest, numberOf(one)), 0);
 }
 
-/** @throws AddonError if an unverified revision could influence the next Job */
+/** @throws AddonError if an unverified revision fails a check, unless the trust annotation approves the revisions */
 export async function verifyRevisions(
   cluster: ClusterObjects,
   chart: HelmChart,
@@ -64,7 +64,7 @@ export async function verifyRevisions(
     }
   };
   const unverified = revisions.filter((one) => numberOf(one) <= upTo);
-  // Helm orders revisions by the number inside them, and not by their label.
+  // Use the version stored inside each unverified revision, because Helm orders revisions by it and not by the label.
   const numbers = new Map(revisions.map((one) => [one, numberOf(one)]));
   for (const one of unverified) numbers.set(one, (await checked(one, () => read(one, release))).version ?? 0);
   const last = [...numbers.values()].reduce((highest, number) => Math.max(highest, number), Number.NEGATIVE_INFINITY);

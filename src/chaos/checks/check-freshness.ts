@@ -5,7 +5,10 @@ import type { FaultKind, RecordedOperation } from '../types.ts';
 import type { Period, WatchTimes } from '../watchers.ts';
 import type { CheckResult } from './check-history.ts';
 
-/** The endpoint whose clients must be moved to a serving master. Every other endpoint is a single master. */
+/**
+ * The name of the load balancer's endpoint, whose clients must be moved to a serving master. Every other endpoint is a
+ * single master.
+ */
 const balancedWay = 'lb';
 /**
  * The faults that separate masters from each other but not from their clients, so that an isolated master can still
@@ -44,7 +47,7 @@ export function checkFreshness(
 }
 
 /**
- * Whether the watch has delivered `revision`. A watch on a single master also counts if it was reopened after
+ * Whether the watch has delivered `revision`. For a watch on a single master, also true if the watch was reopened after
  * `sinceMs`.
  */
 export function hasReacted({ via, arrivals, streams }: WatchTimes, revision: number, sinceMs: number): boolean {

@@ -61,7 +61,7 @@ function linearizable({ operations, lists }: RunHistory): CheckResult {
   return result('linearizable', findings, `${count} operations on ${byKey.size} keys`);
 }
 
-/** Treats a list as a read of every key. A key that is not in use at that time counts only if the list contains it. */
+/** Treats a list as a read of each key that the list contains or that clients were using at that time. */
 function* readsOfLists(
   lists: readonly RecordedList[],
   byKey: ReadonlyMap<string, readonly Operation[]>,

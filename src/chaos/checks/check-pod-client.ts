@@ -6,7 +6,7 @@ import type { CheckResult } from './check-history.ts';
 
 /** After a master is lost, no node may send pods to it for longer than this. */
 export const withdrawalLimitMs = 5_000;
-/** A connection that starts this long before a fault can still be hit by it. */
+/** A connection that starts up to this long before a fault can still fail because of it. */
 const inFlightMs = 1_000;
 const maxFindings = 5;
 const cleanFaults: readonly FaultKind[] = ['restart', 'rolling-restart', 'clock'];

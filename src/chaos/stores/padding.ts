@@ -1,4 +1,7 @@
-/** One write in ten is padded beyond the size of a packet. Small writes alone would pass an MTU black hole. */
+/**
+ * One write in ten is padded beyond the size of a packet, because small writes alone would not notice an MTU black
+ * hole.
+ */
 const padding = 'x'.repeat(2_000);
 
 /** Returns the padding for one value in ten, chosen by the serial number at the end of the value. */

@@ -18,13 +18,18 @@ export interface Change {
 interface Kind {
   readonly resource: GroupVersionResource;
   readonly present: Map<string, TypedObject>;
-  /** The revision of the last change; `teller` is the master that reported it. Other masters may lag. */
+  /**
+   * The revision of the last recorded change. `teller` is the master that reported that change; other masters may lag.
+   */
   revision: number;
   teller: string;
 }
 
 const pauseMs = 20;
-/** Reconnecting to a dead master more often would take CPU time from the masters that are electing a leader. */
+/**
+ * The pause before a watch reconnects. Reconnecting to a dead master more often would take CPU time from the masters
+ * that are electing a leader.
+ */
 const redialMs = 500;
 const catchUpMs = 60_000;
 

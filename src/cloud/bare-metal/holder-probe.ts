@@ -109,7 +109,8 @@ function connects({ host, port }: ProbedNode): Promise<Answer> {
     };
     socket.once('connect', () => settle(true));
     socket.on('error', ({ code }: NodeJS.ErrnoException) => settle(code === 'ECONNREFUSED' && 'refused'));
-    // Lets the event loop poll first: a connection may have completed while this process was busy.
+    // Before the probe fails, let the event loop poll once more: the connection may have completed while this process
+    // was busy.
     const timer = setTimeout(() => setImmediate(() => setImmediate(() => settle(false))), timeoutMs);
   });
 }

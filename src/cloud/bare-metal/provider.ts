@@ -17,7 +17,7 @@ import { freeAddress, isInPools, type Pool } from './pools.ts';
 
 /** Names the node that announces the Service's addresses. Agents act on this annotation. */
 export const holderAnnotation = 'trimast.io/announced-by';
-/** Used instead of a node name when agents announce the addresses to routers. */
+/** The annotation's value, instead of a node name, when agents announce the addresses to routers. */
 const routedHolder = 'all nodes (BGP)';
 /** The annotation in which a Service requests specific addresses: comma-separated, one per IP family. */
 export const wishAnnotation = 'trimast.io/load-balancer-ips';

@@ -271,7 +271,7 @@ it('removes a machine that never joins although the leader changes every three m
     undefined,
     async ({ name }) => ({ node: name, state: 'running', providerId: `own://${name}` }),
   );
-  // Each master counts only its own terms.
+  // This takes longer than the join timeout, because each master counts only the time in which it was the leader.
   await passTerms(12);
   expect(calls).toEqual([]);
   await passTerms(6);

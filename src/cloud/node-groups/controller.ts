@@ -129,7 +129,7 @@ export function nodeGroupController(
     const data = await dataOn(listed, view.nodes);
     if (find) await removeLost({ groups, find, nodes: view.nodes, data, logger }, listed, history.lostMachines(nowMs));
     const nextMs = await shrinking.pass(listed, plan.needed, { ...view, data }, slices);
-    // After a failed scale-up, retry at once: another group may fit the same pods.
+    // Retry at once after a failed scale-up, because another group may fit the same pods.
     return { requeueAfterMs: hasFailed ? 1 : Math.min(nextMs, lookAgainMs) };
   }
 

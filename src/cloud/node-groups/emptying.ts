@@ -37,7 +37,10 @@ export function useOf({ status }: Node, pods: readonly Pod[]): number {
 
 export const isLittleUsed = (node: Node, pods: readonly Pod[]): boolean => useOf(node, pods) < littleUse;
 
-/** Whether the node must never be removed, because it is annotated so or hosts a master. `masters` holds addresses. */
+/**
+ * Whether the node must never be removed, because it hosts a master or is annotated with `scale-down-disabled`.
+ * `masters` holds the masters' addresses.
+ */
 export function isKept({ metadata, status }: Node, masters: ReadonlySet<string>): boolean {
   const isMaster = status?.addresses?.some(({ address }) => masters.has(address)) ?? false;
   return isMaster || metadata?.annotations?.[scaleDownDisabled] === 'true';

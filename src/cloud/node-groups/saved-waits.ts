@@ -1,5 +1,5 @@
 /**
- * Saves the waits of scale-down in annotations of the Node, so that the next leader continues from them. Time without a
+ * Saves the timers of a scale-down in annotations of the Node, so that the next leader continues them. Time without a
  * leader does not count. Pure.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';
@@ -14,13 +14,13 @@ const saveIntervalMs = 60_000;
 
 type Wait = keyof typeof annotations;
 
-/** A missing or unreadable annotation counts as zero, which only prolongs the wait. */
+/** Returns the saved duration. A missing or unreadable annotation counts as zero, which only prolongs the wait. */
 export function savedWaitMs({ metadata }: Node, wait: Wait): number {
   const waitedMs = Number(metadata?.annotations?.[annotations[wait]]) * 1000;
   return Number.isFinite(waitedMs) && waitedMs > 0 ? waitedMs : 0;
 }
 
-/** Returns the annotations to change, where null removes one. A wait that is not running is zero. */
+/** Returns the annotations to change, where null removes one. `waitedMs` is zero for a timer that is not running. */
 export function waitsToSave(node: Node, waitedMs: Readonly<Record<Wait, number>>): Record<string, string | null> {
   const changes: Record<string, string | null> = {};
   for (const wait of ['idle', 'drain'] as const) {

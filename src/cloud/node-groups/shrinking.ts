@@ -115,10 +115,13 @@ export class Shrinking {
     return Math.min(...waits);
   }
 
-  /** Only a leader's first pass continues the saved waits, because later it has seen the node in use. */
+  /**
+   * Starts a node's timers. Saved timers are continued only in a leader's first pass: if a node becomes idle in a later
+   * pass, this leader has seen it in use.
+   */
   #startWaiting(node: Node, nowMs: number): Idle {
     if (!isLeaving(node)) return { sinceMs: nowMs - (this.#isFirstPass ? savedWaitMs(node, 'idle') : 0) };
-    // A previous leader set the scale-down taint, so the idle time has already passed.
+    // The node already has the scale-down taint, usually from a previous leader, so its idle time has passed.
     const stalledMs = this.#isFirstPass ? savedWaitMs(node, 'drain') : 0;
     return { sinceMs: Number.NEGATIVE_INFINITY, ...(stalledMs > 0 && { movedAtMs: nowMs - stalledMs }) };
   }
@@ -221,8 +224,8 @@ export class Shrinking {
   }
 
   /**
-   * Adds or removes the scale-down taint. Returns how long to wait for the cache, since the next step needs the updated
-   * node.
+   * Adds or removes the scale-down taint. Returns the delay before the next step, which needs the updated node in the
+   * cache.
    */
   async #close(node: Node, isClosed: boolean): Promise<number> {
     const { name = '', resourceVersion } = node.metadata!;

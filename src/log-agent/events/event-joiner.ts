@@ -97,7 +97,7 @@ export class EventJoiner {
     return Object.values(this.#unfinished).some(Boolean);
   }
 
-  /** Emits unfinished events after a pause. Events that end in a partial line are emitted only if `hasEnded` is set. */
+  /** Emits the unfinished events. An event that ends in a partial line is emitted only if `hasEnded` is set. */
   flush(hasEnded: boolean): void {
     for (const [stream, event] of Object.entries(this.#unfinished))
       if (event && (hasEnded || !event.partial)) this.#finish(stream as StreamName);

@@ -98,7 +98,7 @@ describe('EventJoiner', () => {
     for (const line of linesOf(`${time} stdout P ${piece}\n`.repeat(40))) joiner.push('f', line);
     joiner.flush(true);
     expect(events.join('')).toHaveLength(40 * piece.length);
-    // Loki's default `max_line_size`.
+    // 256 KiB is Loki's default `max_line_size`.
     expect(Math.max(...events.map((text) => Buffer.byteLength(text)))).toBeLessThanOrEqual(256 * 1024);
   });
 

@@ -45,7 +45,7 @@ function countMatches(text: string, pattern: RegExp): number {
   return count;
 }
 
-/** The slow path. `text` is a valid JSON object. */
+/** Parses a valid JSON object without losing digits or repeated keys. This is slower than `JSON.parse`. */
 function parseExactly(text: string): Fields {
   const found = text.matchAll(tokens);
   const next = (): RegExpExecArray => found.next().value!;

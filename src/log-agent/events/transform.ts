@@ -54,7 +54,10 @@ export function contentReader({ rules = [] }: LogPipelineSpec, parse: EventForma
   };
 }
 
-/** A key present in both gets a list of both values, like a key repeated within a line. */
+/**
+ * Merges both sets of fields. A key that has different values in the two gets a list of both, like a key repeated
+ * within a line.
+ */
 function merged(own: Fields, parsed: Fields): Fields {
   if (own === noFields) return parsed;
   const entries = Object.entries(parsed).map(([name, value]) => {

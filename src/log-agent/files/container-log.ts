@@ -25,8 +25,8 @@ const lastOutputMs = 300;
 /** A multi-line event is complete when no line has arrived for this long. */
 const eventEndMs = 1_000;
 /**
- * A partial line counts as complete after this long. The runtime marks final output without a line feed the same way as
- * the start of a long line.
+ * A partial line counts as complete after this long, because the runtime also marks a container's last output as
+ * partial if it lacks a line feed.
  */
 const lineEndMs = 5_000;
 
@@ -198,8 +198,8 @@ export class ContainerLog {
   }
 
   /**
-   * Returns the number of bytes consumed: 0 if there is only an incomplete line, undefined if the file has been
-   * renamed.
+   * Reads the file's next block and returns the number of bytes consumed: 0 if there is only an incomplete line,
+   * undefined if the path is gone or now has other content.
    */
   async #readBlock(file: TrackedFile, block: Buffer): Promise<number | undefined> {
     const bytesRead = await this.#readAt(file, file.at, block);
@@ -300,7 +300,10 @@ function sentOf({ stream }: CriLine, { stdout, stderr }: FilePosition): number {
   return stream === 'stderr' ? stderr : Math.max(stdout, stderr);
 }
 
-/** Returns undefined if the path is gone or now refers to another file. */
+/**
+ * Reads into `block` and returns the byte count, or undefined if the path cannot be opened or now refers to another
+ * file.
+ */
 async function readAt({ path, key }: LogFile, at: number, block: Buffer): Promise<number | undefined> {
   const handle = await open(path, 'r').catch(() => undefined);
   if (!handle) return undefined;

@@ -10,7 +10,10 @@ export interface ContentSample {
   readonly digest: string;
 }
 
-/** If the file is shorter than `sizeBytes`, the digest matches no complete sample. */
+/**
+ * Samples the file's first `sizeBytes` bytes. If the file is shorter, the digest differs from that of any file of full
+ * length.
+ */
 export async function sampleOf(file: FileHandle, sizeBytes: number): Promise<ContentSample> {
   const length = Math.min(sampleBytes, sizeBytes);
   const hash = createHash('sha256');

@@ -10,7 +10,10 @@ export interface UnsentLines {
   readonly lastNs: bigint;
 }
 
-/** A line that the runtime has split counts once. Lines before `sinceNs` are not counted. */
+/**
+ * Counts the lines after the `sent` position. A line that the runtime has split counts once, and lines before `sinceNs`
+ * are not counted.
+ */
 export async function countUnsent(path: string, sent: FilePosition, sinceNs: bigint): Promise<UnsentLines> {
   const file = await open(path, 'r');
   const block = Buffer.allocUnsafe(blockBytes);

@@ -30,7 +30,9 @@ export function expandPattern(pattern: string, names: readonly string[]): string
   return [...found].filter((name) => !isRotated(name)).map((name) => join(dirname(pattern), name));
 }
 
-/** Backtracks only to the last `*`, so that no pattern takes long. */
+/**
+ * Whether the name matches the pattern. It backtracks only to the last `*`, so that no pattern takes exponential time.
+ */
 function matchesName(pattern: string, name: string): boolean {
   let [at, star, resume] = [0, -1, 0];
   for (let index = 0; index < name.length; ) {

@@ -104,7 +104,7 @@ export async function keyOf(path: string, fingerprint = /[ \n]/): Promise<string
     const { bytesRead, buffer } = await file.read(Buffer.alloc(fingerprintBytes), 0, fingerprintBytes, 0);
     const text = buffer.toString('latin1', 0, bytesRead);
     const end = text.search(fingerprint);
-    // The first line is still being written.
+    // Return no key while the first line is still being written.
     if (end < 0 && bytesRead < fingerprintBytes) return undefined;
     return `${ino}:${end < 0 ? text : text.slice(0, end)}`;
   } finally {

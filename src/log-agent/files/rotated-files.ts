@@ -3,7 +3,10 @@ import { type FileHandle, open, readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { rotatedNames } from './plain-files.ts';
 
-/** Rotation is quick, so a directory that changes during this many attempts is reported as an error. */
+/**
+ * The number of attempts to get a stable listing. Rotation is quick, so a directory that changes during all of them is
+ * reported as an error.
+ */
 const maxAttempts = 20;
 
 export interface ListedFile {

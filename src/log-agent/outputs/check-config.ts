@@ -97,7 +97,7 @@ export function checkOutputConfig(config: unknown, where: string): OutputConfig 
 
 export interface OutputProblems {
   readonly fields: readonly FieldProblem[];
-  /** Problems with combinations of fields or with unknown fields, as full sentences. */
+  /** The messages about unknown fields and about constraints beyond the field types. */
   readonly others: readonly string[];
 }
 

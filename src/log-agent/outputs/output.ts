@@ -12,7 +12,7 @@ export interface LogOutput {
    * @throws OutputError
    */
   send(records: readonly LogRecord[], batchId: string, signal: AbortSignal): Promise<void>;
-  /** Closes the connections and aborts sends in progress. */
+  /** Closes the connections. Sends in progress are aborted or, for a file, completed. */
   close(): Promise<void>;
 }
 

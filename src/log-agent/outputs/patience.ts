@@ -1,6 +1,6 @@
 /**
- * An adaptive timeout that doubles each time it expires, so that an overloaded receiver can finish a batch instead of
- * receiving it again and again. Pure.
+ * An adaptive timeout that doubles each time it expires, up to `maxFactor` times its first value, so that an overloaded
+ * receiver can finish a batch instead of receiving it again and again. Pure.
  */
 const maxFactor = 16;
 

@@ -19,7 +19,7 @@ export const chartConfigType = 'helmchartconfigs.helm.cattle.io';
 const sealingKeyLabel = 'sealedsecrets.bitnami.com/sealed-secrets-key';
 
 export interface ChartSelection {
-  /** The IDs of the objects that are copied because their HelmChart is, even from a system namespace. */
+  /** The IDs of the objects that are copied together with their HelmChart, even from a system namespace. */
   readonly moving: ReadonlySet<string>;
   /** The IDs of the HelmCharts and HelmChartConfigs that are not copied. */
   readonly staying: ReadonlySet<string>;

@@ -43,8 +43,8 @@ function locationOf({ spec }: PersistentVolume): Location | undefined {
   const path = (spec?.hostPath ?? spec?.local)?.path;
   if (path) return at('node', path);
   if (spec?.nfs?.server) return at(`nfs ${spec.nfs.server}`, spec.nfs.path);
-  // Volume handles are not compared between clusters, because two installations of one driver can assign the same
-  // handle.
+  // For a CSI volume, use only its share. Volume handles are not compared, because two installations of one driver can
+  // assign the same handle.
   return shareOf(spec?.csi?.volumeAttributes);
 }
 
@@ -93,7 +93,8 @@ export function volumeConflict(claim: Item, volume: PersistentVolume, clusters: 
 /**
  * Checks every volume that a new claim could be bound to.
  *
- * @returns the name of the claim's source volume, if the target has a free volume with that name
+ * @returns the name of the claim's source volume, if the target has a free volume with that name and none that is
+ * reserved for the claim
  */
 export function checkNewVolume(claim: Item, className: string, context: PlanContext): string | undefined {
   const { source, target, findings } = context;

@@ -17,7 +17,10 @@ const addonOfGroup = new Map([
   ['gateway.networking.k8s.io', 'ingress'],
 ]);
 
-/** `*` matches any text. A pattern also matches every ID below it: `secrets`, `secrets/shop`. */
+/**
+ * Returns a matcher for object IDs, in which `*` matches any text. A pattern also matches every ID below it, so
+ * `secrets/shop` matches `secrets/shop/db`.
+ */
 export function matcherOf(pattern: string): (id: string) => boolean {
   const literal = (text: string) => text.replace(/[\\^$.+?()[\]{}|]/g, '\\$&');
   const expression = new RegExp(`^${pattern.split(/\*+/).map(literal).join('.*')}(/|$)`);

@@ -12,6 +12,8 @@ const restrictsAccess =
 const isConfidential = /^env\b|\.(string)?data\.|authorization|token|secret|passw|key|credential|hmac|users/i;
 
 /**
+ * Reports the Traefik settings that would be lost.
+ *
  * @param selected the IDs of the copied objects. If they include a user's own `traefik` chart and its config, no values
  * are lost
  */

@@ -175,12 +175,14 @@ function groupUses(ids: readonly string[], uses: readonly ClaimUse[]): { claims:
 function sourceNodeOf({ id }: Copy, context: PlanContext): string | undefined {
   const { source, record, findings } = context;
   const { spec } = volumeOf(source.get(id)!, context)!;
-  // A volume that is attached to a writer's node can be mounted only there.
+  // If a pod mounts the claim, use that pod's node, because a volume that is attached to a node can be mounted only
+  // there.
   const isMounted = source
     .ofType('pods')
     .some(({ namespace, object }) => claimNames(object).some((name) => idOf(claimType, namespace, name) === id));
   if (spec?.nodeAffinity || !spec?.hostPath) return isMounted ? record.claimNodes[id] : undefined;
-  // The node must be known: on any other node, the helper would find an empty directory and copy that.
+  // The node of a hostPath volume must be known: on any other node, the helper would find an empty directory and copy
+  // that.
   if (!record.claimNodes[id] && source.ofType('nodes').length > 1)
     findings.add(
       'blocker',

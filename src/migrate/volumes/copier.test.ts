@@ -231,7 +231,7 @@ describe('interruptions', () => {
     },
   );
 
-  /** The kernel kills tar with SIGXFSZ in the middle of the large file. */
+  /** Runs a migration in which the kernel kills tar with SIGXFSZ in the middle of the large file. */
   async function killedInTar() {
     const parts = filled();
     parts.world.rewrite = (script) => (script === scripts.unpack ? `ulimit -c 0 -f 100; ${script}` : script);

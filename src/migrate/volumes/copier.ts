@@ -188,7 +188,8 @@ export class VolumeCopier {
 
   async #writing(group: VolumeGroup, readings: readonly Reading[], work: (pair: Pair) => Promise<void>): Promise<void> {
     const users = await Promise.all(readings.map(({ claim }) => this.#claims.userOf(claim.item)));
-    // A volume that is attached to a pod's node can be mounted only there.
+    // If a pod uses one of the volumes, run the helper on that pod's node, because an attached volume can be mounted
+    // only there.
     const node = users.find((pod) => pod?.spec?.nodeName)?.spec?.nodeName;
     const names = readings.map(({ claim }) => claim.item.name);
     await this.#parts.targetHelpers.with(

@@ -1,4 +1,4 @@
-/** Reads facts about one volume through the helper pod that mounts it. Nothing here writes. */
+/** Examines one volume through the helper pod that mounts it. Only a script that is passed to `run` can write to it. */
 import { text } from 'node:stream/consumers';
 import { MigrationError } from '../model.ts';
 import { isSame, type Snapshot, unreadable } from './claim-mark.ts';
@@ -24,7 +24,7 @@ export class MountedVolume {
 
   async usage(): Promise<Usage> {
     const [bytes, files] = (await this.run(scripts.measure)).split('\n').map(Number);
-    // The root directory counts as a file.
+    // A count of 0 means that the script failed, because the root directory itself counts as a file.
     if (!files || !Number.isInteger(bytes))
       throw new MigrationError(
         `cannot measure volume ${this.#claim}. Check that root can read it, and that the image has GNU findutils and coreutils (--helper-image)`,

@@ -44,7 +44,11 @@ export function decide({ mark, source, target, isAccounted, sourceUid, overwrite
   return isUntouched ? 'copy' : 'diverged';
 }
 
-/** @param name `NAMESPACE/NAME` of the claim */
+/**
+ * Returns the reason for a refusal, with the user's options.
+ *
+ * @param name `NAMESPACE/NAME` of the claim
+ */
 export function explain(refusal: Refusal, name: string): string {
   const keep = `--exclude persistentvolumeclaims/${name}`;
   const choice = `To DELETE the target's files and copy the source's, stop its pods in the target and pass --overwrite-volume ${name}. To keep the target's, pass ${keep}`;

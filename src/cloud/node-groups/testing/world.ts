@@ -53,7 +53,7 @@ export class World {
     const client = {
       evict: async (pod: ObjectKey) => this.#evict(pod.name),
       patch: async (_: unknown, { name }: ObjectKey, _type: string, { spec }: { spec: Node['spec'] }) => {
-        // The leader never changes in this world, so the saved waits are not stored.
+        // Ignore patches that only save the scale-down timers in annotations, because the leader never changes here.
         if (!spec) return;
         this.nodes = this.nodes.map((node) =>
           node.metadata!.name === name ? { ...node, spec: { ...node.spec, taints: spec.taints ?? [] } } : node,

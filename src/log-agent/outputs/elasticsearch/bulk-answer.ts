@@ -41,7 +41,7 @@ export function failedItems(text: string, receiver: string, count: number): Fail
   });
 }
 
-/** `failed` must not be empty. */
+/** Returns the error for a batch with failed items. `failed` must not be empty. */
 export function errorOf(failed: readonly FailedItem[], receiver: string, count: number): OutputError {
   const again = failed.flatMap(({ place, isPermanent }) => (isPermanent ? [] : place)).sort((a, b) => a - b);
   const message = `${receiver} did not take ${failed.length} of ${count} events`;
@@ -59,7 +59,7 @@ function read(text: string, receiver: string): BulkAnswer {
     const answer = JSON.parse(text);
     if (typeof answer === 'object' && answer !== null) return answer;
   } catch {
-    // Reported by the error below.
+    // Invalid JSON is reported by the `throw` below.
   }
   throw new OutputError(`${receiver} does not answer like Elasticsearch: is the URL right?`, {
     isTemporary: true,

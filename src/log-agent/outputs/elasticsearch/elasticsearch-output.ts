@@ -16,7 +16,7 @@ import { errorOf, type FailedItem, failedItems } from './bulk-answer.ts';
 import { type ElasticsearchConfig, elasticsearchDefaults } from './config.ts';
 
 const longestIdBytes = 512;
-/** Limits the response to these fields; otherwise it is as long as the request. */
+/** Limits the response to these fields, because a full response can be as large as the request. */
 const wanted = 'errors,items.create.status,items.create.error.type,items.create.error.reason';
 
 export class ElasticsearchOutput implements LogOutput {

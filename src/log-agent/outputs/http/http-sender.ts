@@ -20,7 +20,7 @@ const level = 1;
 export interface HttpAnswer {
   readonly status: number;
   readonly body: Buffer;
-  /** In lower case; absent if the response has none. */
+  /** The Content-Type header in lower case; absent if the response has none. */
   readonly contentType?: string | undefined;
   readonly retryAfterMs: number | undefined;
 }

@@ -6,8 +6,8 @@ import {
 } from '../../../gen/opentelemetry/proto/collector/logs/v1/logs_service_pb.ts';
 
 /**
- * Returns undefined if the body is not an export response, which then confirms nothing. Some services reply to protobuf
- * with JSON.
+ * Decodes the body as protobuf or, because some services reply with it, as JSON. Returns undefined if it is not an
+ * export response, in which case the batch is not confirmed.
  */
 export function readResponse(body: Buffer, contentType = ''): ExportLogsServiceResponse | undefined {
   try {
