@@ -5,7 +5,7 @@ const nowMs = Date.UTC(2026, 0, 30);
 const at = (hours: number) => new Date(nowMs + hours * 3_600_000).toISOString();
 const metadata = { name: 'data' };
 
-test('state backups are off, pending, current, overdue or failed', () => {
+test('the advice on backups of the cluster state reports whether they are off, pending, current, overdue or failed', () => {
   const say = (more: object) => Object.values(adviseOnBackups({ configured: true, ...more }, nowMs)).join(' | ');
   expect(say({ configured: false })).toMatch(/^busy .* off/);
   expect(say({ nextAt: at(1) })).toBe('busy | There is no backup yet. The next is due in 1h.');

@@ -19,7 +19,7 @@ test('a command that exited is distinguished from one that never started', () =>
   expect(isMissing({ ...exited(1), message: 'no such file or directory' })).toBe(false);
 });
 
-test('endText explains each way in which a shell can end', () => {
+test('endText explains a normal exit, an exit code, a lost connection and a failed start', () => {
   expect(endText(exited(0))).toBe('The shell exited.');
   expect(endText(exited(3))).toContain('exit code 3');
   expect(endText({ exitCode: undefined, message: '', isCutOff: true })).toContain('connection was lost');

@@ -6,7 +6,7 @@ import { formatBytes, parseQuantity } from './quantity.ts';
 import { formatSelector, relatedTo } from './related.ts';
 import { toneOf } from './tone.ts';
 
-test('durations are parsed and formatted as in kubectl', () => {
+test('durations are parsed, and formatted with at most two units', () => {
   expect(['5m12s', '3d4h', '<unknown>', '7'].map(parseDuration)).toEqual([312_000, 273_600_000, undefined, undefined]);
   const written = [400, 45_000, 312_000, 12_000_000, 43_200_000, 187_200_000, 40 * 86_400_000];
   expect(written.map(formatDuration)).toEqual(['0s', '45s', '5m12s', '3h20m', '12h', '2d4h', '40d']);

@@ -112,7 +112,7 @@ it('removes a machine that never joins, and grows another group for the pods', a
   expect(calls.slice(0, 2)).toEqual(['sound grows to 1', 'lame loses c://1']);
 });
 
-it('does not treat a machine as lost because its Node has no provider ID', async () => {
+it('keeps a machine whose Node has joined without a provider ID', async () => {
   const { calls, pass } = start(
     [groupOf('pool', { size: 1, providerIds: ['c://1'] })],
     undefined,

@@ -178,7 +178,7 @@ describe('over gRPC', () => {
   });
   afterEach(() => server.forceShutdown());
 
-  test("sends batches over one connection, and splits those above the server's limit", async () => {
+  test("splits a batch that exceeds the server's size limit, and delivers all its records in order", async () => {
     const records = sampleRecords(5_000, { text: 'x'.repeat(1_000) });
     await send({ url, maxRequestBytes: 64 << 20 }, records);
     expect(got.length).toBeGreaterThan(1);
