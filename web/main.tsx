@@ -68,7 +68,7 @@ function App() {
   if (problem.value) {
     return (
       <main class="alone">
-        <h1>Cannot reach the cluster</h1>
+        <h1>Cannot load the dashboard</h1>
         <p role="status">{problem.value}</p>
         {!isTrying.value && (
           <button type="button" onClick={begin}>

@@ -69,7 +69,10 @@ export function podClient(access: ClusterAccess, namespace: string, image: strin
       } catch (cause) {
         await cleanUp().catch(() => undefined);
         const advice = `It needs a worker that runs containers, and sh and nc in the image ${image}`;
-        throw new Error(`the API client pod did not start: ${(cause as Error).message}. ${advice}`, { cause });
+        throw new Error(
+          `the API client pod did not start or could not connect: ${(cause as Error).message}. ${advice}`,
+          { cause },
+        );
       }
     },
     connections: async (sinceMs) =>

@@ -51,7 +51,9 @@ export function createCloud(provider: CloudProvider, calls: CloudCalls): Cloud {
       atOnce: loadBalancers.atOnce,
       holdsServices: loadBalancers.holdsServices,
       ensure: (service, surroundings) =>
-        calls.run('creating a load balancer', (signal) => loadBalancers.ensure(service, surroundings, signal)),
+        calls.run('creating or updating a load balancer', (signal) =>
+          loadBalancers.ensure(service, surroundings, signal),
+        ),
       release: (key, service) =>
         calls.run('removing a load balancer', (signal) => loadBalancers.release(key, service, signal)),
     },

@@ -108,7 +108,7 @@ async function describe(
       return await connection.describe(signal);
     } catch (error) {
       if (!signal.aborted && (failures & (failures - 1)) === 0)
-        logger.warn({ error: (error as Error).message }, 'the cloud provider does not respond; retrying');
+        logger.warn({ error: (error as Error).message }, "cannot read the cloud provider's capabilities; retrying");
       await delay(clock, backoffMs(failures, firstPauseMs, maxPauseMs), signal);
     }
   }

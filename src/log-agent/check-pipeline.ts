@@ -18,7 +18,10 @@ export function checkPipeline(object: KubernetesObject): FieldError[] {
   for (const [index, source] of sources.entries())
     if (!isSystem && !ownLogSources.includes(source))
       errors.push(
-        fieldForbidden(`spec.sources[${index}]`, `only pipelines in namespace ${logSystemNamespace} have "${source}"`),
+        fieldForbidden(
+          `spec.sources[${index}]`,
+          `only pipelines in namespace ${logSystemNamespace} may use the source "${source}"`,
+        ),
       );
   for (const [index, file] of nodeFiles.entries())
     if (!file.startsWith('/')) errors.push(fieldInvalid(`spec.nodeFiles[${index}]`, file, 'must be an absolute path'));
@@ -37,7 +40,7 @@ export function checkPipeline(object: KubernetesObject): FieldError[] {
   // as root.
   if (output.type === 'file' && !isSystem)
     errors.push(
-      fieldForbidden(`${where}.type`, `only pipelines in namespace ${logSystemNamespace} write files of nodes`),
+      fieldForbidden(`${where}.type`, `only pipelines in namespace ${logSystemNamespace} may write to files on nodes`),
     );
   return errors;
 }

@@ -33,7 +33,9 @@ export async function scaleFrom(
     const latest = await reach(() => getJson<KubernetesObject>(path), options.signal);
     if (replicasOf(latest) === replicas) return [];
     if (replicasOf(latest) !== replicasOf(seen) || latest.metadata.uid !== seen.metadata.uid)
-      throw new Error(`Not scaled: someone else just set the replicas to ${replicasOf(latest)}.`);
+      throw new Error(
+        `Not scaled: someone else just changed the workload, and its replica count is now ${replicasOf(latest)}.`,
+      );
     resourceVersion = latest.metadata.resourceVersion;
   }
 }

@@ -78,7 +78,8 @@ function adviseOnChange({ step, waitingFor }: NonNullable<Certificates['change']
 
 function todoFor(kind: string, hasEnded: boolean): string {
   if (hasEnded && kind === 'master') return 'Start the master. It renews its own certificate.';
-  if (hasEnded && kind === 'node') return 'Run “trimast certs enrol” on that node.';
+  if (hasEnded && kind === 'node')
+    return 'Run “trimast token create” on a master, then “trimast certs enrol MASTER --token TOKEN” on that node.';
   return 'Renewal is overdue. Check that component’s log for the cause.';
 }
 

@@ -33,7 +33,7 @@ export function DeletedList({ namespace, onClose }: DeletedListProps) {
     <Dialog title="Logs of deleted pods" onClose={onClose}>
       {problem.value && <p class="problem">{problem}</p>}
       {!problem.value && !pods?.length && (
-        <p class="muted">{pods ? 'No node has logs of deleted pods.' : 'Loading…'}</p>
+        <p class="muted">{pods ? 'No logs of deleted pods were found.' : 'Loading…'}</p>
       )}
       {pods && pods.length > 0 && (
         <ul class="deleted-pods">

@@ -66,7 +66,10 @@ export function Entries({ kind, object }: Target) {
           onDone={() => keep([])}
           onClose={() => (change.value = undefined)}
         >
-          <p>Mounted volumes are updated within two minutes. Pods that use environment variables must be restarted.</p>
+          <p>
+            Mounted volumes are updated automatically. Pods that use environment variables or subPath mounts must be
+            restarted.
+          </p>
         </EditConfirmation>
       )}
     </section>

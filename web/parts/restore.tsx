@@ -64,7 +64,9 @@ export function Restore({ kind, namespace, object, onClose }: RestoreProps) {
     >
       {problem.value && <p class="problem">{problem}</p>}
       {!object && found.value.length === 0 && !problem.value && (
-        <p class="muted">{isLooking.value ? 'Loading…' : 'Nothing was deleted in the last few minutes.'}</p>
+        <p class="muted">
+          {isLooking.value ? 'Loading…' : 'No object without a controller was deleted in the last few minutes.'}
+        </p>
       )}
       <Choices
         label="Deleted"

@@ -62,7 +62,7 @@ export function describeEndpoints(slices: readonly Slice[], pods: readonly Pod[]
 }
 
 function reasonOf(pod: Pod | undefined): string {
-  if (!pod) return 'the pod no longer exists';
+  if (!pod) return 'no matching pod was found';
   const { spec, status = {}, metadata } = pod;
   if (metadata.deletionTimestamp) return 'terminating';
   const conditionOf = (type: string) => status.conditions?.find((one) => one.type === type);

@@ -54,7 +54,9 @@ function Endpoints({ endpoints, namespace }: { endpoints: readonly Endpoint[]; n
       <h2>
         {ready} of {endpoints.length} endpoints {endpoints.length === 1 ? 'is' : 'are'} ready
       </h2>
-      {endpoints.length === 0 && <p class="bad">No pod matches this Service’s selector.</p>}
+      {endpoints.length === 0 && (
+        <p class="bad">This Service has no endpoints. If it has a selector, no active pod matches it.</p>
+      )}
       <ul class="conditions">
         {endpoints.map(({ address, pod, node, isReady, why }) => (
           <li key={`${pod}/${address}`} class={isReady ? 'good' : 'bad'}>

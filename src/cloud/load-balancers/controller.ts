@@ -145,7 +145,8 @@ export function loadBalancerController(
     if (annotations) {
       written = await loop.patch(service, { metadata: { annotations } });
       const holder = annotations[holderAnnotation];
-      if (holder) tell(service, 'Normal', 'Announced', `${holder} answers for its addresses (${provider.name})`);
+      if (holder)
+        tell(service, 'Normal', 'Announced', `The Service's addresses are announced by ${holder} (${provider.name})`);
     }
     if (!ingress) return written ?? service;
     const status = { loadBalancer: { ingress: ingress.length > 0 ? ingress : null } };

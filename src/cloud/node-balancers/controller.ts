@@ -112,7 +112,8 @@ export function nodeBalancerController(
     if (isEnabled || spec?.type !== 'LoadBalancer' || !isUnserved || status?.loadBalancer?.ingress?.length) return;
     const requeueAfterMs = Date.parse(String(metadata?.creationTimestamp)) + pendingMs - loop.nowMs;
     if (requeueAfterMs > 0) return { requeueAfterMs };
-    const advice = 'Run "trimast config set network.nodeLoadBalancers=true", or set network.loadBalancerPools.';
+    const advice =
+      'Run "trimast config set network.nodeLoadBalancers=true". A Service without a loadBalancerClass can also get an address from network.loadBalancerPools.';
     if (!explained.has(service))
       loop.recorder.record(service, 'Normal', 'NoLoadBalancer', `Nothing assigns it an address. ${advice}`);
     explained.add(service);

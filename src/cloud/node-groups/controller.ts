@@ -124,7 +124,11 @@ export function nodeGroupController(
     const hopeless = new Set(view.pods.filter((pod) => waitsForRoom(pod) && isHopeless(pod)));
     const plan = await planGrowth(known, { ...view, pods: view.pods.filter((pod) => !hopeless.has(pod)) }, slices);
     for (const pod of hopeless)
-      news.tell(pod, 'NotTriggerScaleUp', `Machines were added ${maxTries} times, but the pod is still pending`);
+      news.tell(
+        pod,
+        'NotTriggerScaleUp',
+        `Machines were added at least ${maxTries} times, but the pod is still pending`,
+      );
     const hasFailed = await grow(plan, view.pods);
     const data = await dataOn(listed, view.nodes);
     if (find) await removeLost({ groups, find, nodes: view.nodes, data, logger }, listed, history.lostMachines(nowMs));

@@ -61,7 +61,7 @@ export function cloudNodeLifecycleController(
       loop.recorder.record(node, 'Normal', 'DeletingNode', message);
       await gone(context.client.delete(resources.nodes, { name }, { preconditions: { uid, resourceVersion } }));
     } else if (step.do === 'doubt') {
-      const message = `The cloud ${cloudName} says that the machine is gone, but reports no running machine for this cluster: the node stays`;
+      const message = `The cloud ${cloudName} reports the machine as gone, but the Node is kept until the cloud also reports the machine of a ready node as running`;
       loop.recorder.record(node, 'Warning', 'MachineDoubted', message);
     }
   }

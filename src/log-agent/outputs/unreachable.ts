@@ -10,7 +10,8 @@ const known: Readonly<Record<string, string>> = {
   EAI_AGAIN: 'the name could not be looked up',
   EHOSTUNREACH: 'no route to that address',
   ENETUNREACH: 'no route to that address',
-  ERR_IP_BLOCKED: "a namespace's LogPipeline may not send to a node's address",
+  ERR_IP_BLOCKED:
+    'a LogPipeline outside kube-system may not send to a loopback, link-local, multicast or cloud metadata address',
 };
 
 export function unreachable(receiver: string, error: unknown, again?: readonly number[]): OutputError {

@@ -10,7 +10,7 @@ export function gapRecord(file: string, { lines, from, to, source }: Gap): LogRe
     id: `${source.podUid ?? ''}/${source.container ?? ''}/${file}/missing`,
     timeNs: BigInt(Date.parse(to) || 0) * 1_000_000n,
     stream: '',
-    text: `${count} from ${from} to ${to} are missing: the node had no room to keep them until they could be sent`,
+    text: `${count} from ${from} to ${to} are missing: the node could not keep them until they could be sent`,
     fields: { missingLines: lines, missingFrom: from, missingTo: to },
   };
 }

@@ -126,7 +126,7 @@ export class VolumeCopier {
       else taken.set(root.identity, [...alike, root]);
     }
     const lines = [...refusals].map(([{ item }, reason]) => `  volume ${nameOf(item)}: ${reason}`);
-    if (lines.length > 0) throw new MigrationError(`no volume was copied:\n${lines.join('\n')}`);
+    if (lines.length > 0) throw new MigrationError(`this run has copied no volume:\n${lines.join('\n')}`);
   }
 
   async copyGroup(group: VolumeGroup): Promise<void> {

@@ -98,7 +98,7 @@ export class HelperPods {
     await this.#delete(namespace, name);
     if (!(await this.#wait(namespace, name, removalTimeoutMs, (pod) => !pod)))
       throw new MigrationError(
-        `the helper pod ${namespace}/${name} of the ${this.#settings.side} does not end: check its node`,
+        `the helper pod ${namespace}/${name} of the ${this.#settings.side} has not terminated after its deletion: check its node`,
       );
   }
 
@@ -112,7 +112,7 @@ export class HelperPods {
       const { waiting, terminated, running } = containerStatuses?.[0]?.state ?? {};
       if (phase === 'Failed' || phase === 'Succeeded' || hopeless.test(waiting?.reason ?? '')) {
         const reason = waiting?.message ?? terminated?.message ?? message ?? waiting?.reason ?? phase;
-        throw new MigrationError(`${who} cannot run ${image}: ${reason}. --helper-image names another image`);
+        throw new MigrationError(`${who} cannot run ${image}: ${reason}. To use another image, pass --helper-image`);
       }
       const unschedulable = conditions?.find(
         ({ type, status }) => type === 'PodScheduled' && status === 'False',

@@ -81,7 +81,10 @@ export class MountedVolume {
 
   async #read(script: string, expected: RegExp): Promise<string> {
     const output = await this.run(script);
-    if (!expected.test(output)) throw new MigrationError(`cannot measure volume ${this.#claim}: "${output}"`);
+    if (!expected.test(output))
+      throw new MigrationError(
+        `cannot examine volume ${this.#claim}: the helper pod printed the unexpected output "${output}"`,
+      );
     return output;
   }
 

@@ -44,7 +44,7 @@ export function failedItems(text: string, receiver: string, count: number): Fail
 /** Returns the error for a batch with failed items. `failed` must not be empty. */
 export function errorOf(failed: readonly FailedItem[], receiver: string, count: number): OutputError {
   const again = failed.flatMap(({ place, isPermanent }) => (isPermanent ? [] : place)).sort((a, b) => a - b);
-  const message = `${receiver} did not take ${failed.length} of ${count} events`;
+  const message = `${receiver} did not accept ${failed.length} of ${count} events`;
   const isTemporary = again.length > 0;
   return new OutputError(message, {
     isTemporary,
@@ -61,7 +61,7 @@ function read(text: string, receiver: string): BulkAnswer {
   } catch {
     // Invalid JSON is reported by the `throw` below.
   }
-  throw new OutputError(`${receiver} does not answer like Elasticsearch: is the URL right?`, {
+  throw new OutputError(`${receiver} did not return an Elasticsearch bulk response; check the URL`, {
     isTemporary: true,
   });
 }

@@ -13,7 +13,7 @@ export function templateProblem(text: string): string | undefined {
   const unknown = [...text.matchAll(placeholder)].find(([, name = '']) => !isKnown(name));
   if (!unknown) return undefined;
   const known = plain.map((name) => `{${name}}`).join(', ');
-  return `has ${unknown[0]}, but known are ${known}, {labels.NAME} and {annotations.NAME}`;
+  return `has the unknown placeholder ${unknown[0]}; the known placeholders are ${known}, {labels.NAME} and {annotations.NAME}`;
 }
 
 /** Expands a template, and caches the result per source. */

@@ -62,7 +62,10 @@ export class ForwardConnection {
   send({ id, message }: Chunk, timeoutMs: number): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     if (this.#ended) return Promise.reject(this.#ended);
-    const late = () => this.close(new NothingConfirmed(`the receiver confirmed nothing for ${timeoutMs / 1000} s`));
+    const late = () =>
+      this.close(
+        new NothingConfirmed(`the receiver did not acknowledge a chunk of events within ${timeoutMs / 1000} s`),
+      );
     const timer = setTimeout(late, timeoutMs);
     this.#chunks.set(id, { resolve, reject });
     this.#socket.write(message);

@@ -28,9 +28,9 @@ export const httpFields = {
 
 export function httpProblem({ url, headers = {}, username, token }: HttpConfig): string | undefined {
   if (!/^https?:\/\/[^/]/.test(url) || !URL.canParse(url))
-    return `url must begin with https:// or http://, but is "${url}"`;
-  if (new URL(url).username !== '') return 'url has a user: put it into username and password';
-  if (username !== undefined && token !== undefined) return 'there are a username and a token: remove one';
+    return `url must be a valid URL that begins with https:// or http://, but is "${url}"`;
+  if (new URL(url).username !== '') return 'url must not contain a user name; set username and password instead';
+  if (username !== undefined && token !== undefined) return 'username and token are both set; remove one of them';
   const wrong = Object.entries(headers).find(
     ([name, value]) => !/^[\w!#$%&'*+.^`|~-]+$/.test(name) || /[\r\n\0]/.test(value),
   );

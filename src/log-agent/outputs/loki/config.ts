@@ -39,5 +39,7 @@ export function labelProblem({ labels }: LokiConfig): string | undefined {
   if (Object.keys(labels).length === 0)
     return 'labels must have at least one entry: Loki rejects streams without labels';
   const wrong = Object.keys(labels).find((name) => !/^[a-zA-Z_][a-zA-Z0-9_]*$/.test(name));
-  return wrong === undefined ? undefined : `labels: ${JSON.stringify(wrong)} must have letters, digits and _ only`;
+  return wrong === undefined
+    ? undefined
+    : `labels: ${JSON.stringify(wrong)} must have only letters, digits and _, and must not begin with a digit`;
 }

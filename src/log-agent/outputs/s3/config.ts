@@ -33,7 +33,8 @@ export const s3Fields = {
 } satisfies FieldsOf<S3Config>;
 
 export function s3Problem({ bucket, endpoint }: S3Config): string | undefined {
-  if (!/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(bucket)) return `bucket cannot be named "${bucket}"`;
+  if (!/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(bucket))
+    return `bucket "${bucket}" is not a valid name: use 3 to 63 lower-case letters, digits, dots and hyphens, with a letter or digit at each end`;
   if (endpoint === undefined || (/^https?:\/\/[^/]/.test(endpoint) && URL.canParse(endpoint))) return undefined;
-  return `endpoint must begin with https:// or http://, but is "${endpoint}"`;
+  return `endpoint must be a valid URL that begins with https:// or http://, but is "${endpoint}"`;
 }
