@@ -72,7 +72,9 @@ test('an invalid pipeline is rejected, also in a dry run', async () => {
   const output = { type: 'forward', servers: [server] };
   const foreign = pipeline({ sources: ['pods', 'audit'], output }, 'own', 'default');
   const refusal = await cluster.tryKubectl(['apply', '-f', '-'], foreign);
-  expect(refusal.stderr).toContain('spec.sources[1]: Forbidden: only pipelines in namespace kube-system have "audit"');
+  expect(refusal.stderr).toContain(
+    'spec.sources[1]: Forbidden: only pipelines in namespace kube-system may use the source "audit"',
+  );
 });
 
 test('Events, the audit log, node files and received records are delivered', async () => {

@@ -25,7 +25,10 @@ test.each<[object, string | undefined]>([
   [{ output: { type: 'ftp' } }, 'spec.output.type: Unsupported value: "ftp": supported values: "forward", "otlp"'],
   [{ output: { type: 'forward' } }, 'spec.output.servers: Required value: must be a list [...]: HOST:PORT each'],
   [{ output: { type: 'forward', servers: ['a'] } }, 'spec.output.servers[0]: Invalid value: "a": must be HOST:PORT'],
-  [{ output: { type: 'loki', url: 'loki' } }, 'spec.output: Invalid value: url must begin with https:// or http://'],
+  [
+    { output: { type: 'loki', url: 'loki' } },
+    'spec.output: Invalid value: url must be a valid URL that begins with https:// or http://',
+  ],
   [{ output: { ...output, compresion: 'none' } }, 'is compression meant?'],
   [{ output, rules: [{ discard: { pattern: '(' } }] }, 'spec.rules[0].discard.pattern: Invalid value'],
   [{ output: { type: 'file', path: '/a' } }, 'spec.output.type: Forbidden: only pipelines in namespace kube-system'],

@@ -35,7 +35,7 @@ test('endpoints that are not ready come first, each with its reason', () => {
   ];
   expect(describeEndpoints(slices, pods).map(({ pod, address, why }) => `${pod || address}: ${why}`)).toEqual([
     'slow: container main is running, but its readiness probe has not succeeded',
-    'gone: the pod no longer exists',
+    'gone: no matching pod was found',
     'ending: terminating',
     'crashing: container main: CrashLoopBackOff',
     'waiting: 0/3 nodes are available',

@@ -36,7 +36,7 @@ export function tenantRoute({
     const isAllowed = (target: Target): boolean => {
       const isForbidden = forbidden.check(target.address, isIP(target.address) === 6 ? 'ipv6' : 'ipv4');
       const refusal = isForbidden
-        ? "a namespace's LogPipeline may not send to a node's address"
+        ? 'a LogPipeline outside kube-system may not send to a loopback, link-local, multicast or cloud metadata address'
         : rules.refusal(target);
       if (refusal !== undefined) refusals.push(refusal);
       return refusal === undefined;

@@ -95,7 +95,7 @@ describe('refusals', () => {
       isTemporary: true,
       again: [1, 4],
       refusedCount: 1,
-      message: expect.stringMatching(/did not take 3 of 5 events: 429 some_exception: why/),
+      message: expect.stringMatching(/did not accept 3 of 5 events: 429 some_exception: why/),
     });
     statuses = [400];
     await expect(send([sampleRecord(9)])).rejects.toMatchObject({ isTemporary: false, refusedCount: 1 });
@@ -109,7 +109,7 @@ describe('refusals', () => {
     ],
     [
       { status: 200, body: '<html>' },
-      { isTemporary: true, message: expect.stringMatching(/is the URL right/) },
+      { isTemporary: true, message: expect.stringMatching(/check the URL/) },
     ],
     [{ status: 200, body: '{"tagline":"hello"}' }, { isTemporary: true }],
   ])('the response %j to a whole request results in %j', async (answer, expected) => {

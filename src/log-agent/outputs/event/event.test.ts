@@ -54,6 +54,8 @@ describe('SourceTemplate', () => {
 
   test('reports an unknown placeholder and lists the known ones', () => {
     expect(templateProblem('a.{pod}.{labels.x/y}')).toBeUndefined();
-    expect(templateProblem('a.{Pod}')).toMatch(/^has \{Pod\}, but known are \{kind\}, /);
+    expect(templateProblem('a.{Pod}')).toMatch(
+      /^has the unknown placeholder \{Pod\}; the known placeholders are \{kind\}, /,
+    );
   });
 });

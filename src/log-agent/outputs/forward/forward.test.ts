@@ -124,7 +124,7 @@ describe('when receivers fail', () => {
     const silent = createServer((socket) => void socket.resume());
     const at = `${ownHost}:${await listen(silent)}`;
     const sent = output([at], { acknowledgeTimeoutMs: 100 }).send(sampleRecords(1), 'b', signal);
-    await expect(sent).rejects.toThrow('confirmed nothing for 0.1 s');
+    await expect(sent).rejects.toThrow('did not acknowledge a chunk of events within 0.1 s');
     await output([at], { acknowledge: false }).send(sampleRecords(1), 'b', signal);
     silent.close();
     await expect(output([`${ownHost}:1`]).send(sampleRecords(1), 'b', signal)).rejects.toThrow(
