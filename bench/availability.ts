@@ -99,8 +99,8 @@ async function countElections(target: ClusterTarget): Promise<void> {
 
 async function measureFailover(target: ClusterTarget, fault: LeaderFault): Promise<number> {
   const { leader, term, probe } = await warmUp(target);
-  // `kill` and `pause` both send their signal before they return. A power-off starts with a pause, so that the time of
-  // the fault is known exactly.
+  // `kill` and `pause` both send their signal before they return their promise. A power-off starts with a pause, so
+  // that the time of the fault is known exactly.
   const signalled = fault === 'kill' ? target.kill(leader) : target.pause(leader);
   const faultMs = performance.now();
   await signalled;

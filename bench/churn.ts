@@ -43,7 +43,7 @@ async function killMasters(untilMs: number): Promise<number> {
   for (let kill = 0; kill < kills && performance.now() < untilMs; kill++) {
     const dueMs = untilMs - seconds * 1_000 + (kill + 0.5) * everyMs;
     await sleep(Math.max(0, dueMs - performance.now()));
-    // Every second kill hits the leader, and the others hit a random master. Only one master is down at a time.
+    // Every second kill targets the leader, and the others target a random master. Only one master is down at a time.
     const victim = kill % 2 === 0 ? (await cluster.leader()).name : `master-${1 + Math.floor(Math.random() * 3)}`;
     await cluster.must('kill', victim);
     await sleep(absenceMs);

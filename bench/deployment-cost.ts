@@ -33,10 +33,10 @@ import { deployments, namespace, plainDeployment, rolled } from './node/plain-de
 
 const [replicas = 1_000, nodeCount = 100] = process.argv.slice(2).map(Number);
 const name = 'web';
-/** The same start and stop times as the hollow runtime. */
+/** Roughly the start and stop times of a pod in the hollow runtime. */
 const startMs = 200;
 const stopMs = 50;
-/** The delays with which a real agent batches Kubernetes events. */
+/** The simulated agents send their Kubernetes events in batches, after a quiet period or a maximum delay. */
 const eventDelayMs = 500;
 const maxEventDelayMs = 5_000;
 const pollMs = 10;

@@ -4,7 +4,7 @@
  *   TRIMAST_ETCD_BIN=DIR ./trimast bench etcd [ROUNDS] [MEASURE...]     default 3 rounds, all measurements
  *
  * DIR holds etcd and benchmark. The systems take turns, and the waiting one is paused with SIGSTOP. The result is the
- * ratio of the medians. It is printed and saved as etcd.json.
+ * ratio of the medians. It is printed, and saved as etcd.json unless MEASURE is given.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';

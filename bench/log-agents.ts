@@ -1,12 +1,12 @@
 /**
  * Measures the cost of shipping a log line: `./trimast bench log-agents [LINES] [LINES-PER-SECOND] [ROUNDS]` (default
- * 600000, 50000 and 3, which needs no log rotation). `TRIMAST_OTELCOL_BIN=FILE` adds the OpenTelemetry Collector for
- * comparison. That build needs the filelog receiver, the file_storage extension, the batch processor and the otlp
- * exporter.
+ * 600000, 50000 and 3; that many lines need no log rotation). `TRIMAST_OTELCOL_BIN=FILE` adds the OpenTelemetry
+ * Collector for comparison. That build needs the filelog receiver, the file_storage extension, the batch processor and
+ * the otlp exporter.
  *
  * The agents take turns. Each follows ten logs, parses their JSON, adds metadata, and sends the lines over OTLP to the
- * same kind of receiver. The results are memory and CPU time per line, measured from the arrival of the first lines to
- * the last.
+ * same kind of receiver. The results are the agent's memory and its CPU time per line, measured from the arrival of the
+ * first lines to the last.
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

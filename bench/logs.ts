@@ -1,6 +1,6 @@
 /**
- * Tests log delivery from files to a receiver: `./trimast bench logs [SECONDS] [LINES-PER-SECOND] [KILLS]` (default 30,
- * 100000 and 3).
+ * Measures log delivery from files to a receiver: `./trimast bench logs [SECONDS] [LINES-PER-SECOND] [KILLS]` (default
+ * 30, 100000 and 3).
  *
  * Ten containers write numbered JSON lines, their logs are rotated at 10 MiB, and the agent and the receiver are killed
  * alternately. Every line must arrive. Reports the agent's memory and its CPU time per line, including parsing and

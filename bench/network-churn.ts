@@ -109,7 +109,7 @@ const inNode = (worker: string, ...command: string[]) => ['netns', 'exec', names
 const stateOf = (worker: string): Promise<NodeState> =>
   readNodeState(namespaceOf(worker), join(cluster.dir, 'data', worker, 'ipam'), isPod);
 
-/** Runs pod lifecycles, and tracks all pods with one watch. It lists again when a master is killed. */
+/** Runs pod lifecycles, and tracks all churn pods with one watch. It lists the pods again whenever that watch ends. */
 class Lives {
   readonly #api = connect(cluster.kubeconfig);
   readonly #pods = new Map<string, Pod>();

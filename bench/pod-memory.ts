@@ -3,7 +3,8 @@
  * (default 36000, 8, 50 and 3).
  *
  * Each pod runs for a few seconds and is deleted. Each master's memory is printed every 30 seconds. The run passes if
- * the mean of the last quarter is at most 10 % above that of the third quarter.
+ * no pod had a problem and the largest master's mean anonymous memory in the last quarter of the run is at most 10 %
+ * above that in the third quarter.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../e2e/support/cluster.ts';

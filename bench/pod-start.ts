@@ -38,7 +38,9 @@ const pod = (name: string, nodeName?: string): Pod => ({
 
 const cluster = new Cluster();
 const socketOf = (worker: string) => `${cluster.dir}/run/${worker}/cri.sock`;
-/** The intervals between the first request, each of containerd's four events, and the end. */
+/**
+ * The names of the five intervals between the first request, containerd's four events, and the end of the pod's start.
+ */
 const stretches = [
   'until the sandbox is created',
   'until it runs',

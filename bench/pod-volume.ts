@@ -65,7 +65,7 @@ try {
     await watch.until(() => watch.of(name).runningMs !== undefined);
     const tookMs = watch.of(name).runningMs! - sentMs;
     const remove = () => client.delete(resources.pods, { namespace, name });
-    // Retry once: if the pod took seconds to start, the server has closed the idle connection.
+    // Retry once: if the pod took seconds to start, the server may have closed the idle connection.
     await remove().catch(remove);
     await watch.until(() => watch.of(name).goneMs !== undefined);
     await sleep(pauseMs);

@@ -1,7 +1,7 @@
 /**
  * Measures the effect of a rolling restart of the masters on clients: `./trimast bench rolling-restart [ROUNDS]
  * [CALLS-PER-SECOND]` (default 3 and 200). Half of the calls write and half read, through the load balancer and with
- * the usual retries. The gap is the longest time between two acknowledged writes.
+ * the usual retries. The result is the longest gap between two acknowledged writes.
  */
 import { join } from 'node:path';
 import { RetryingWriter } from '../e2e/chaos/support/retrying-writer.ts';

@@ -45,7 +45,7 @@ spec:
     volumeMounts: [{ name: v, mountPath: /v }]
   volumes: [{ name: v, emptyDir: { medium: Memory } }]
 `;
-/** Prints a file of 1,000-byte lines ten times a second, to reach `logMbPerSecond`. */
+/** A script that prints a file of 1,000-byte lines at most ten times a second, for up to `logMbPerSecond` MB/s. */
 const logScript = `yes $(printf %0999d 7) | head -c ${logMbPerSecond * 100_000} > /tmp/x; for i in $(seq ${logSeconds * 10}); do cat /tmp/x; sleep 0.1; done; sleep 5`;
 
 const kubectl = (...args: string[]) => spawn('kubectl', ['--kubeconfig', kubeconfig, ...args]);

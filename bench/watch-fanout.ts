@@ -144,8 +144,8 @@ class Sightings {
   }
 
   /**
-   * Handles a chunk for a watcher whose latest write is `seen`. Returns the number of its latest write after this
-   * chunk.
+   * Handles a chunk for a watcher that has so far received write number `seen`. Returns the number of the latest write
+   * that the watcher has received after this chunk.
    */
   bytes(chunk: Buffer, seen: number): number {
     if (seen === this.#number || !chunk.includes(this.#marker)) return seen;

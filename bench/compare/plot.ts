@@ -1,6 +1,6 @@
 /**
- * Renders a section of the report as an SVG image: one panel per measurement, with one bar per system for the median
- * and a line from the minimum to the maximum. It has no side effects.
+ * Renders a section of the report as an SVG image: one panel per measurement that compares several systems, with one
+ * bar per system for the median and a line from the minimum to the maximum. It has no side effects.
  */
 import { type Figure, formatNumber, median, type Section } from './figures.ts';
 import { systemsOf } from './report.ts';

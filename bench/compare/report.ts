@@ -1,7 +1,7 @@
 /** Formats the results as Markdown tables. It has no side effects. */
 import { type Figure, formatNumber, median, ownName, type Section } from './figures.ts';
 
-/** Results within this ratio count as equal, because runs on a small shared machine vary at least as much. */
+/** Two results within this ratio count as equal, because runs on a small shared machine vary at least as much. */
 const levelRatio = 1.1;
 
 export function systemsOf({ figures }: Section): string[] {

@@ -13,7 +13,7 @@ export interface DnsReport {
   /** The number of responses without an answer record. */
   readonly wrong: number;
   readonly slowestMs: number;
-  /** The time from the first to the last unanswered query. */
+  /** The time between sending the first and the last unanswered query. */
   readonly silentMs: number;
 }
 

@@ -55,7 +55,7 @@ export class PodChurn {
     return this.#pods.size;
   }
 
-  /** Creates the pod, retrying until the request succeeds. */
+  /** Starts creating the pod. A failed request is retried for up to `stageLimitMs`. */
   create(pod: Pod, kind: Kind = 'runs'): void {
     this.#track(this.#create(pod, kind));
   }
@@ -132,7 +132,7 @@ export class PodChurn {
     }
   }
 
-  /** Prints the pod as the API returns it, to distinguish a stuck pod from a stale watch. */
+  /** Prints the pod's current state from the API, to distinguish a stuck pod from a stale watch. */
   async #tell(name: string): Promise<void> {
     const now = await this.#client.get<Pod>(resources.pods, { namespace: 'default', name }).catch(String);
     const told = typeof now === 'string' ? now : JSON.stringify({ ...now, spec: { nodeName: now.spec?.nodeName } });

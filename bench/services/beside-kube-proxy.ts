@@ -165,7 +165,10 @@ class Node {
     return node;
   }
 
-  /** Waits until an evenly spaced sample of Services has endpoints. Returns the machine's uptime in seconds. */
+  /**
+   * Waits until an evenly spaced sample of Services has endpoints. Returns the machine's uptime at that moment, in
+   * seconds.
+   */
   async synced(addresses: readonly string[]): Promise<number> {
     const last = addresses.length - 1;
     const numbers = Array.from({ length: samples }, (_, i) => Math.floor((i * last) / (samples - 1) / 3) * 3);

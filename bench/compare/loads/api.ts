@@ -1,4 +1,4 @@
-/** Benchmarks the Kubernetes API of one server, with JSON over HTTP/1.1. */
+/** Benchmarks the Kubernetes API of one API server, with JSON over HTTP/1.1. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConfigMap } from '../../../src/api/generated/types/core-v1.ts';
 import { resources } from '../../../src/api/types.ts';

@@ -83,7 +83,8 @@ async function deploy(client: HttpClient, group: string, pods: number, limitMs: 
     return client.create(deployments, { ...deployment, metadata: { ...deployment.metadata, labels: { group } } });
   });
   for (let toldMs = startMs; ; ) {
-    // The polling interval keeps the timing error near half a percent and adds little load.
+    // The polling interval is half a percent of the elapsed time, and at least 200 ms, so that polling adds little
+    // load.
     await sleep(Math.max(200, (performance.now() - startMs) / 200));
     const selection = { namespace, labelSelector: `group=${group}` };
     const { items } = await waitFor('the Deployments', () => client.list<Deployment>(deployments, selection), limitMs);

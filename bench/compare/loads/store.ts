@@ -63,8 +63,8 @@ export async function loadStore(store: RunningStore, benchmark: string, note: No
 }
 
 /**
- * Returns the time from the signal until a follower acknowledges a write that began after it. Writes do not wait for
- * each other.
+ * Returns the time from the signal until a follower acknowledges a write that began after the signal. Writes do not
+ * wait for each other.
  */
 async function outageMs(store: RunningStore, signal: 'SIGSTOP' | 'SIGKILL'): Promise<number> {
   await sleep(steadyMs);

@@ -14,7 +14,10 @@ export interface RunningCluster {
   readonly access: ClusterAccess;
   /** The PIDs of all control plane processes. */
   readonly controlPlane: readonly number[];
-  /** For each complete master, the PIDs of the processes that would share its machine. */
+  /**
+   * For each master, the PIDs of the processes that would share its machine. Kubernetes has one such group: its three
+   * components and one etcd member.
+   */
   readonly masters: readonly (readonly number[])[];
   /** The PID of the process that simulates the nodes. */
   readonly simulator: number | undefined;
