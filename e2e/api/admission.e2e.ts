@@ -31,7 +31,7 @@ beforeAll(async () => {
   masters = members
     .filter(({ kind }) => kind === 'master')
     .map((master) => new HttpClient({ ...access, server: `https://${master.address}:${master.ports.api}` }));
-  // The load balancer's address is the address at which the cluster's hosts reach this machine.
+  // The cluster's members reach this machine at the load balancer's address.
   address = members.find(({ kind }) => kind === 'lb')!.address;
   await startHook();
 });

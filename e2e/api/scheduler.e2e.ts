@@ -79,7 +79,7 @@ test('pods with a topology spread constraint preempt only on nodes where all of 
   await cluster.kubectl('label node -l zone!=2 hall=large');
   await cluster.kubectl('label node -l zone=2 hall=small');
   await cluster.kubectl('create priorityclass middle --value=10');
-  // Preempting both victims on the nodes labeled hall=large would cost the least, but would violate the spread
+  // Preempting the two victims on the nodes labeled hall=large would cost the least, but would violate the spread
   // constraint. The victims remain until their finalizer is removed.
   const victims = ['low', 'low', 'middle'].map((priority, zone) =>
     manifest(`victim-${zone}`, priority, 2, `nodeSelector: { zone: "${zone}" }`),

@@ -91,8 +91,7 @@ test('certificates are renewed while the cluster keeps running', async () => {
     // The load balancer has no certificate of its own: it passes a master's TLS connection through.
     return Object.entries(before).every(([id, fingerprint]) => now[id] !== fingerprint || id.startsWith('lb'));
   });
-  // Also checks internal connections: from a master to the agent, and from the agent when it must reconnect to a
-  // master.
+  // Also checks the internal connections: from a master to the agent, and from the agent to a restarted master.
   expect(await cluster.kubectl('exec robot -- echo there')).toBe('there\n');
   const life = 'get pod robot -o jsonpath={.metadata.uid}/{.status.containerStatuses[0].restartCount}';
   const lived = await cluster.kubectl(life);

@@ -96,7 +96,7 @@ test('kubectl reads the strings that writeYaml writes unchanged', () => {
   expect(theirs).toEqual(texts.map((text) => ({ [text]: text })));
 });
 
-/** Whether `text` without quotes is a YAML scalar that JSON can represent. */
+/** Whether `text` can be written without quotes as a YAML scalar that JSON can represent. */
 function isPlain(text: string): boolean {
   if (text === '' || /^[-?:](\s|$)|^[%=]|: |:$|^\+?-?\.(inf|nan)$/i.test(text)) return false;
   try {

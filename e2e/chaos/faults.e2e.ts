@@ -137,7 +137,7 @@ test.skipIf(!isRoot)(
   },
 );
 
-/** Fills the file system completely. */
+/** Fills the file system by appending to `file`. */
 function fill(file: string): void {
   const block = Buffer.alloc(64 * 1024, 1);
   for (const size of [block.length, 4096]) {

@@ -215,7 +215,8 @@ describe('delete', () => {
         spec,
       });
       await run('delete pod bound --grace-period=0 --wait=false', namespace);
-      // The agent shortens the grace period when it is done, so only the first change is checked.
+      // Checks only the first change after the deletion, because the agent shortens the grace period once the pod has
+      // stopped.
       const since = {
         namespace,
         fieldSelector: 'metadata.name=bound',

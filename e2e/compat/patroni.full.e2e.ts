@@ -34,7 +34,7 @@ test.skipIf(isMissing)(
       const result = await killInTurn(tools, folder, store, kills, (kill) => console.log(JSON.stringify(kill)));
       console.log(JSON.stringify({ store: etcdBinary ?? 'trimast', ...summary(result), ...result, kills: undefined }));
       expect(result.conflicts).toEqual([]);
-      // Killing a member of the store must not cause a database failover.
+      // Only the kill of a primary may cause a database failover, and then only one.
       const needless = result.kills.filter(({ turn, promotions }) => promotions > (turn === 'primary' ? 1 : 0));
       expect(needless).toEqual([]);
       expect(result.rows).toBe(result.written);

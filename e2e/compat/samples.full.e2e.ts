@@ -45,7 +45,7 @@ beforeAll(async () => {
 }, timeout);
 afterAll(() => cluster.destroy());
 
-// Go and Java take minutes to build; src/apiserver/grpc/example-clients.test.ts runs them twice.
+// Omits Go and Java, which take minutes to build. src/apiserver/grpc/example-clients.test.ts runs them.
 test.each(['Python', 'Node.js'])('grpc.md: %s', { timeout }, async (language) => {
   const row = page('grpc')
     .split('\n')

@@ -45,7 +45,10 @@ async function reboot(name: string, index: number, prepare = ':'): Promise<void>
   await machine.daemon('trimast', ...trimastCommand, 'run');
 }
 
-/** Reading logs checks that the node's certificate matches its address. The request checks the routes between nodes. */
+/**
+ * Checks that the pod on `node` is reachable. Reading its logs checks that the node's certificate matches its address,
+ * and the request from `from` checks the routes between nodes.
+ */
 async function expectPodReachable(node: string, from: string): Promise<void> {
   await until(() => trimast('m1', 'logs', `web-${node}`), /serving/);
   const { podIP } = JSON.parse(await get('pod', `web-${node}`)).status;

@@ -22,7 +22,7 @@ async function create(...args: string[]): Promise<string> {
   return /^Backup (\S+)$/m.exec(output)![1]!;
 }
 
-/** Returns the revision of a list response. */
+/** Returns the cluster's current revision, taken from a list response. */
 async function revisionOf(of: Cluster): Promise<number> {
   const list = JSON.parse(await of.kubectl('get --raw /api/v1/namespaces/default/configmaps'));
   return Number(list.metadata.resourceVersion);
@@ -93,7 +93,8 @@ test('writes and verifies backups in S3-compatible storage', async () => {
 });
 
 test('the leader takes scheduled backups and applies the retention limit, also after a failover', async () => {
-  // Lists the backups taken after the restore in place, or before it. The restore raised the revision above 1e9.
+  // Lists the backups taken after the restore in place, or, if `isSinceRestore` is false, before it. The restore raised
+  // the revision above 1e9.
   const scheduled = async (isSinceRestore = true): Promise<string[]> => {
     const { backups } = JSON.parse(await cluster.must('backup', 'list', '-o', 'json')) as {
       backups: { name: string; revision: number }[];

@@ -72,7 +72,7 @@ describe.each(['raft', 'grpc', 'api', 'etcd and lifeline'])(
         const prefix = port.replaceAll(' ', '-');
         const writer = new SteadyWriter(cluster.kubeconfig, 'default', prefix, 1);
         for (const master of blocked) {
-          // Lets the first master fall behind before blocking the second breaks the quorum.
+          // Waits, so that the first blocked master falls behind before blocking the second one breaks the quorum.
           await sleep(7_000);
           nft(cluster, master, rules(master, port, direction));
         }

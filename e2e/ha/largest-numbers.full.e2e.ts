@@ -34,7 +34,10 @@ const maxima = [
   1,
   0,
 ];
-/** Fields that no new object may set, or only together with something that makes them meaningless. */
+/**
+ * Matches the fields that no new object may set, or may set only together with another field that makes them
+ * meaningless.
+ */
 const neverAccepted =
   /ephemeralContainers|activeDeadlineSeconds in \w+ is not|readinessProbe\.termination|volumeClaimTemplate\.metadata|metrics\.(external|object|pods)/;
 

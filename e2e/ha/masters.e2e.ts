@@ -181,7 +181,7 @@ test('a master that missed 10,000 writes catches up to byte-identical state', as
   await replicasAreIdentical();
 });
 
-/** The configuration of the README's example, which sets neither `join` nor `found`. */
+/** Overrides that leave `join` and `found` unset, as in a hand-written master configuration. */
 const asWritten = { join: undefined, found: undefined };
 
 async function written(): Promise<WrittenMaster[]> {

@@ -52,7 +52,10 @@ async function install(machine: Machine): Promise<void> {
     );
 }
 
-/** Waits until all new pods are ready. Containers of a machine that is off keep their last status. */
+/**
+ * Scales the Deployment and waits until all its pods are ready. The pods of a machine that is off keep their last
+ * status.
+ */
 async function scale(from: Machine, replicas: number): Promise<void> {
   await waitFor('a write', () => from.must('trimast', 'scale', 'deployment', 'web', `--replicas=${replicas}`), 60_000);
   type Pod = { status: { containerStatuses?: { ready: boolean }[] } };

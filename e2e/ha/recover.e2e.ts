@@ -11,7 +11,7 @@ const cluster = new Cluster();
 const data = (master: string) => join(cluster.dir, 'data', master);
 const saved = join(cluster.dir, 'old-disk');
 
-/** Returns the revision of a list response. */
+/** Returns the cluster's current revision, taken from a list response. */
 async function revisionOf(of: Cluster): Promise<number> {
   const list = JSON.parse(await of.kubectl('get --raw /api/v1/namespaces/default/configmaps'));
   return Number(list.metadata.resourceVersion);

@@ -23,7 +23,7 @@ const agentLog = '/containerLogs/default/shell/shell';
 
 let masters: readonly Member[];
 let worker: Member;
-/** Requests of revoked identities, each with its port and path. */
+/** The requests that revoked identities made, kept so that `expectStillRevoked` can repeat them. */
 const revoked: { member: Member; port: string; path: string; as: Credential }[] = [];
 /**
  * Issued together with the revoked credentials but not revoked, to show that revocation is the only reason for a
@@ -99,7 +99,7 @@ async function startExec({ address, ports: { api } }: Member) {
   return { ended };
 }
 
-/** Prints the time from sending the revocation until the last stream has ended and every request is refused. */
+/** Revokes the user, and waits until the streams have ended and every request is refused. Prints how long that took. */
 async function revoke(name: string, streams: readonly { ended: Promise<unknown> }[], requests: typeof revoked) {
   await Promise.all(requests.map(({ member, port, path, as }) => answers(200, member, port, path, as)));
   const startedMs = performance.now();

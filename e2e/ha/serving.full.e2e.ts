@@ -184,7 +184,8 @@ test("a pod's API connections never fail during clean restarts, and avoid a mast
     await target.shape(name, { disconnected: true });
     const lostMs = Date.now();
     await target.kill(name);
-    // One connection in three would fail if the master were still an endpoint.
+    // Waits for 40 successful connections in a row. One connection in three would fail if the master were still an
+    // endpoint.
     await waitFor(
       '40 connections in a row',
       async () => {

@@ -97,8 +97,8 @@ const importPostgres = () =>
   shell('m2', `ctr -a /run/trimast/containerd.sock -n k8s.io images import ${join(shared, 'postgres.tar')}`);
 
 /**
- * Waits for further commits, and checks that every acknowledged row exists. Returns the start time of the PostgreSQL
- * server.
+ * Waits for more PostgreSQL commits, and checks that every acknowledged row exists. Returns the start time of the
+ * PostgreSQL server.
  */
 async function expectNoRowLost(): Promise<string> {
   const before = writer!.acknowledged.length;
@@ -268,7 +268,8 @@ describe('the guides', { timeout: 900_000 }, () => {
     await expectHealthy();
     expect.soft(await uidOfPod()).toBe(backedUp);
     await expect.poll(() => query(database, 'select pg_postmaster_start_time()'), slowly).not.toEqual([started]);
-    // Two servers on one volume would damage it, but that may show only in a later step.
+    // Checks that only one PostgreSQL server runs. Two servers on one volume would damage it, but that may show only in
+    // a later step.
     const servers = () => shell('m2', 'grep -las "postgres: checkpointe[r]" /proc/[0-9]*/cmdline | wc -l');
     expect.soft(await servers()).toBe('1\n');
     await expectNoRowLost();
@@ -333,7 +334,7 @@ describe('the guides', { timeout: 900_000 }, () => {
     await shell('spare', guides.backup.script('On new hosts'));
     const restored = JSON.parse(await machines.get('spare').readFile('/etc/trimast/master.json'));
     expect.soft([restored.network, restored.backup]).toEqual([network, config.backup]);
-    // The old kubeconfig names the virtual address.
+    // The old kubeconfig still works, because it names the virtual address.
     const secret = () => trimast('w1', 'get', 'secret', 'db', '-o', 'json', '--kubeconfig', '/root/kubeconfig');
     await expect.poll(secret, slowly).toContain(btoa('hush'));
     // Retries, because `node remove` fails while the lost node is still Ready.

@@ -33,7 +33,7 @@ test('a volume on a master and worker survives leave and reset, and is found aga
     run('m2', ...(await run('m1', 'token', 'create', role)).trim().split(' ').slice(1), ...more);
   await run('m1', 'init');
   await joinAs('--master', '--worker');
-  // Raw images that no pod mounts, so that the test can write to them.
+  // The claims use raw block images that no pod mounts, so that the test can write to the image files.
   const items = ['first', 'second'].map((name) => ({
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',

@@ -108,7 +108,8 @@ test('after init and four joins, pods resolve names and reach the API and each o
   // Earlier lines may report that the Service did not exist yet. The 403 shows that the pod's token authenticates but
   // has no permissions.
   expect(log.trim().split('\n').slice(-2)).toEqual(['hello', 'API: 403']);
-  // A worker can leave only if its pods have ended or a controller will recreate them.
+  // Waits for the client pod to finish, because a worker can leave only if its pods have ended or a controller will
+  // recreate them.
   await waitFor('the client to have ended', async () => {
     const { status } = JSON.parse(await run('m1', 'get', 'pod', 'client', '-o', 'json'));
     return status.phase === 'Succeeded';

@@ -87,7 +87,7 @@ test('the Debian package installs a master and upgrades while it runs; removal k
   const volume = '/var/lib/trimast/agent/disk/volumes/a';
   await machine.must('mkdir', '-p', volume);
   await machine.writeFile(`${volume}/image`, 'data');
-  // The unit is active before the master listens.
+  // Retries the backup, because systemd reports the unit as active before the master listens.
   const backUp = () => machine.must('trimast', 'backup', 'create');
   await expect.poll(backUp, { interval: 1_000, timeout: 120_000 }).toBeTruthy();
   const keys = await machine.must('trimast', 'backup', 'keys', '-');

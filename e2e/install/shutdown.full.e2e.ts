@@ -48,7 +48,7 @@ async function endpointsReady(): Promise<string> {
     .join();
 }
 
-/** On SIGTERM the pod holds up the shutdown until the test releases it. */
+/** A Service and its pod. On SIGTERM, the pod holds up the shutdown until the test releases it. */
 const web = `
 apiVersion: v1
 kind: Service

@@ -50,7 +50,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
     const client = clientOf(master);
     const kinds = oldKinds.filter((kind) => kind.verbs.includes('list') && kind.kind !== 'Event' && !kind.stored);
     const lists = kinds.map(async (kind) => {
-      // v1beta1 is switched off before the upgrade.
+      // Lists v1 after the upgrade, because v1beta1 is switched off before the upgrade.
       const isUpgraded = kind.version === 'v1beta1' && before !== undefined;
       const { items } = await client.list<KubernetesObject>({ ...kind, version: isUpgraded ? 'v1' : kind.version });
       return items.map((item) => ({ ...item, apiVersion: apiVersionOf(kind), kind: kind.kind }));
@@ -58,7 +58,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
     return (await Promise.all(lists)).flat();
   }
 
-  /** Fields that the released version's schemas lack. */
+  /** Returns the paths of the fields in `value` that the released version's schemas lack. */
   function unknownFields(value: unknown, schema: Schema, path: string): string[] {
     const { properties, items, additionalProperties } = oldSchemas.resolve(schema);
     if (value === null || typeof value !== 'object') return [];
@@ -82,7 +82,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
     }
   }
 
-  /** Changes the spec but not the template, and waits until each controller has acted on that. */
+  /** Changes each workload's spec but not its pod template, and waits until its controller has acted on the change. */
   async function touchWorkloads(revisionHistoryLimit: number): Promise<void> {
     const client = clientOf(masters[0]!);
     for (const kind of ['deployments', 'statefulsets', 'daemonsets'].map((name) => of('apps', name))) {
@@ -110,7 +110,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
     const members = (await cluster.status()).members.filter(({ kind }) => kind === 'master');
     masters = members.toSorted((a, b) => Number(a.leader ?? false) - Number(b.leader ?? false));
     await cluster.kubectl(`create namespace ${namespace}`);
-    // The fixtures' workloads get revisions, but no pods.
+    // A quota of zero pods lets the fixtures' workloads get revisions, but no pods.
     await cluster.kubectl(`-n ${namespace} create quota no-pods --hard=pods=0`);
     await createFixtures(clientOf(masters[0]!));
     for (const kind of ['Deployment', 'StatefulSet', 'DaemonSet']) {

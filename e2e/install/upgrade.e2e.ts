@@ -57,7 +57,7 @@ test.skipIf(!hasReleased).each(releases)(
       const mixed = acknowledged.length;
       await waitFor('writes with two versions', async () => acknowledged.length > mixed + settleWrites);
       await runOld('restart', follower.name);
-      // After a crash the released version refuses the log until it is converted.
+      // After a crash of the new version, the released version refuses the Raft log until that log is converted.
       const data = join(cluster.dir, 'data', follower.name);
       const logOf = (name: string) => readFileSync(join(cluster.dir, 'logs', `${name}.log`), 'utf8');
       await cluster.must('restart', follower.name);

@@ -201,7 +201,7 @@ test(
 test(
   'a kind that the target lacks is reported once, and all other objects are copied',
   async () => {
-    // The source changes after this volume was verified.
+    // Changes the source volume `outgrown` after the migration has verified it.
     writeFileSync(join(folder, 'outgrown/late'), 'late');
     await killAt(/workload history/);
     const { code, stdout, stderr } = await target.trimast(...migrate, '--yes');

@@ -28,7 +28,7 @@ const agents = new Map<string, number>();
 const macs = new Map<string, string>();
 let watch: LinkWatch | undefined;
 
-/** The faults, keyed by what the holder is cut off from. */
+/** The faults, keyed by what the holder is cut off from. `asleep` also freezes its agent. */
 const faults = {
   masters: (holder: Place) => cutFrom(holder, masters),
   peers: (holder: Place) => cutFrom(holder, others(holder)),
@@ -76,7 +76,7 @@ function others(holder: Place): Place[] {
   return workers.filter((worker) => worker !== holder);
 }
 
-/** Returns the node that answers for all addresses, or undefined if several nodes or none do. */
+/** Returns the one node that answers for all addresses, or undefined if there is no such single node. */
 function holderNow(withinMs = 500): Place | undefined {
   const answering = addresses.map((address) => watch!.answering(address, withinMs));
   const [mac] = answering[0]!;
@@ -101,7 +101,7 @@ async function suffer(fault: Fault, cutMs: number) {
     );
     await sleep(cutMs);
   } finally {
-    // Resumes the agent just before the link returns.
+    // Resumes the agent, which a fault may have frozen, just before the link returns.
     process.kill(agents.get(holder.name)!, 'SIGCONT');
     joinAgain(holder);
   }

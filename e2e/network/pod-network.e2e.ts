@@ -12,7 +12,7 @@ import { Cluster, waitFor } from '../support/cluster.ts';
 const run = promisify(execFile);
 const cluster = new Cluster();
 
-/** The test pods. Each serves on two ports, and one port is a named port whose number differs between pods. */
+/** The test pods. Each has a named port, `http`, whose number differs between pods. */
 const people = [
   { namespace: 'red', name: 'web', node: 'worker-1', http: 8080, role: 'web' },
   { namespace: 'red', name: 'client', node: 'worker-2', http: 8081, role: 'client' },

@@ -18,7 +18,7 @@ const cluster = new Cluster();
 const run = promisify(execFile);
 const loadProgram = resolve(import.meta.dirname, '../support/http-load.ts');
 const workers = ['worker-1', 'worker-2'];
-/** Requests per second of each load. */
+/** The requests per second that each load generator sends. */
 const perSecond = Number(process.env.TRIMAST_LOAD_RATE ?? 50);
 
 const deployment = (version: string) => `
@@ -314,8 +314,8 @@ test('after a worker dies, only the first new connections fail and its load bala
   });
   expect(moved).toBe(survivor);
   await waitFor('an answer from the new holder', async () => (await ask(`http://${address}/`)) !== '', 60_000);
-  // Half of all requests fail while the dead worker's pods are endpoints, so a series without a failure shows that
-  // they were removed. The node's grace period is longer than this wait: only failure detection can remove them.
+  // About half of all requests fail while the dead worker's pods are endpoints, so a series without a failure shows
+  // that they were removed. The node's grace period is longer than this wait: only failure detection can remove them.
   const url = await nodeUrl('web', survivor);
   await waitFor('the node port to avoid the dead worker', () => answering(url));
   await waitFor(

@@ -17,7 +17,7 @@ const agentKills = Number(process.env.TRIMAST_AGENT_KILLS ?? 5);
 const runtimeKills = Number(process.env.TRIMAST_RUNTIME_KILLS ?? 2);
 const seed = Number(process.env.TRIMAST_SEED ?? 1);
 const maxPauseMs = 1_500;
-/** The test timeout: a time per kill, plus a fixed time for settling. */
+/** Returns the test timeout: a time per kill, plus a fixed time for settling. */
 const limitMs = (kills: number) => 240_000 + kills * 20_000;
 
 const cluster = new Cluster();

@@ -37,7 +37,7 @@ const hostile = [
   }),
   pod('flood', `exec yes ${'x'.repeat(1000)}`, little),
   pod('bomb', '(while true; do sleep infinity & done) 2>/dev/null; exec sleep infinity', little),
-  // A sparse file uses no disk space, which other pods need.
+  // Writes a sparse file, because the other pods need the disk space.
   pod('verbose', `truncate -s ${2 ** 30} /dev/termination-log`),
   pod('crowded', 'env | grep -c ^MANY_', {
     env: Array.from({ length: variables }, (_, i) => ({ name: `MANY_${i}`, value: `value ${i}` })),

@@ -42,7 +42,7 @@ async function run(name: string, spec: object): Promise<void> {
   await cluster.kubectl(`wait pod/${name} --for=condition=Ready --timeout=120s`);
 }
 
-/** A field of /proc/1/status in the pod. */
+/** Returns a field of /proc/1/status in the pod. */
 async function processStatus(pod: string, field: string): Promise<string> {
   return (await cluster.kubectl(`exec ${pod} -- grep ^${field}: /proc/1/status`)).split(':')[1]!.trim();
 }

@@ -116,7 +116,7 @@ test('an image pushed after a backup survives the restore, is adopted, and is pu
     new RegExp(`Images without a record:\n.*\ndefault/after@${digest} +1 +0`),
   );
   expect(await cluster.must('image', 'adopt')).toBe(`adopted default/after@${digest} (tags: 1)\n`);
-  // The agent's configuration does not have this address.
+  // `host` is the virtual address, which is not in the agent's configuration.
   expect(readFileSync(join(cluster.dir, 'config/worker-1.json'), 'utf8')).not.toContain(`"${host}"`);
   await startPod('adopted', `${host}/default/after:1`);
 }, 600_000);

@@ -58,7 +58,7 @@ const isReady = (pod: Pod) =>
   !pod.metadata?.deletionTimestamp &&
   pod.status?.conditions?.some((item) => item.type === 'Ready' && item.status === 'True');
 
-/** Watches the pods during `change`, and records the lowest number of ready pods. */
+/** Watches the pods during `change`. Returns the lowest number of ready pods, and the responses that the pods gave. */
 async function lowestReadyDuring(change: () => Promise<void>): Promise<{ lowest: number; answers: string[] }> {
   const api = connect(cluster.kubeconfig);
   const controller = new AbortController();

@@ -1,4 +1,4 @@
-/** The manifest of a workload whose pods sleep. */
+/** Returns the manifest of a workload whose pods sleep. */
 export const workload = (kind: string, name: string, spec: object): string =>
   JSON.stringify({
     apiVersion: 'apps/v1',

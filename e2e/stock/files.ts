@@ -61,7 +61,7 @@ export function kubeletConfig(paths: NodePaths, caFile: string, dnsAddress: stri
     apiVersion: 'kubelet.config.k8s.io/v1beta1',
     kind: 'KubeletConfiguration',
     containerRuntimeEndpoint: `unix://${socket}`,
-    // Several kubelets share this machine.
+    // Each kubelet gets its own cgroup root, because several share this machine.
     cgroupRoot: `/${cgroup}`,
     cgroupDriver: 'cgroupfs',
     failCgroupV1: false,

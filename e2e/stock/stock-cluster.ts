@@ -159,8 +159,8 @@ export class StockCluster {
   }
 
   /**
-   * Configures CNI with the node's pod CIDR and approves its serving certificate, which kube-controller-manager does
-   * not do.
+   * Configures CNI with the node's pod CIDR, and approves the node's serving certificate, which kube-controller-manager
+   * does not do. Returns the pod CIDR.
    */
   async #joined({ name, dir }: StockNode): Promise<string> {
     const range = await waitFor(

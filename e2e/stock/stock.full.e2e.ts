@@ -57,6 +57,6 @@ test.skipIf(!found)(`a Service is reachable by name, and pod logs are readable${
 
 test.skipIf(!found)(`no component logged a denied or unsupported request${why}`, () => {
   const refused = stock.complaints(/forbidden|could not find the requested resource|no kind .* is registered|panic/i);
-  // A kubelet is anonymous until it has its first certificate.
+  // Ignores denials of `system:anonymous`, because a kubelet is anonymous until it has its first certificate.
   expect(refused.filter((line) => !line.includes('system:anonymous'))).toEqual([]);
 });

@@ -55,7 +55,10 @@ const writeKeys = (machine: string, id: string) =>
   machines.get(machine).writeFile(`/root/${id}`, `AWS_ACCESS_KEY_ID=${id}\nAWS_SECRET_ACCESS_KEY=${secret}\n`);
 const volumeKeyId = async () => /AWS_ACCESS_KEY_ID='(.*)'/.exec(await production.must('volume backup env'))?.[1];
 
-/** Runs `init --from-backup`, and kills it once the state is restored, which removes `found` from `master.json`. */
+/**
+ * A script that runs `init --from-backup` and kills it once the state is restored. It detects that by the removal of
+ * `found` from `master.json`.
+ */
 const killOnceRestored = `"$@" >/dev/null 2>&1 &
 until grep -qs clusterId /etc/trimast/master.json && ! grep -q '"found"' /etc/trimast/master.json; do
   kill -0 $! || exit 1

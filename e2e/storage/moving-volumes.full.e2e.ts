@@ -66,7 +66,7 @@ const database = [
             runAsUser: postgresUser,
             runAsGroup: postgresUser,
             fsGroup: postgresUser,
-            // PostgreSQL refuses a group-writable data directory.
+            // Keeps `fsGroup` from making the data directory group-writable, which PostgreSQL would refuse.
             fsGroupChangePolicy: 'OnRootMismatch',
           },
           containers: [
@@ -175,7 +175,10 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** Returns the processes of a worker's machine: its own children, the watchdog, the shims and all pods. */
+/**
+ * Returns the PIDs of all processes that would run on the worker's machine, including the watchdog, the shims and all
+ * pods.
+ */
 function processesOf(worker: string, first: readonly number[]): number[] {
   const found = execFileSync('ps', ['-eo', 'pid=,args='], { encoding: 'utf8' }).split('\n');
   const own = found.filter((line) => line.includes(cluster.dir) && new RegExp(`\\b${worker}\\b`).test(line));
@@ -243,7 +246,8 @@ test.skipIf(!postgres)(
       const client = { folder: postgres!, host, pid: await pidOf(other) };
       const writer = new SteadyWriter(client, move * 1_000_000 + 1);
       await waitFor('rows', async () => writer.acknowledged.length > 5, 60_000);
-      // Confirms that the node with the volume is detected, because the conflict check would otherwise pass trivially.
+      // Confirms that `holdersOf` detects the node that has the volume, because the conflict check would otherwise pass
+      // trivially.
       expect([...holdersOf(drivers[0]!.folderOf(volume))]).toEqual([lost]);
       const { atMs, mend } = await lose(lost);
       const before = writer.acknowledged.length;

@@ -131,7 +131,7 @@ test('after a restore, volumes newer than the backup can be adopted or deleted, 
   await kubectl('delete pod/newer pod/older --timeout=120s');
 }, 400_000);
 
-/** A registry whose every image has one layer that is larger than the disk. */
+/** Starts a registry in which every image has one layer that is larger than the disk. */
 async function serveHugeImage(): Promise<{ image: string; close(): void }> {
   const digestOf = (data: Buffer) => `sha256:${createHash('sha256').update(data).digest('hex')}`;
   const layer = createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16)).update(Buffer.alloc(200 * mib));
@@ -202,8 +202,7 @@ test('all writes to a claim succeed while an emptyDir, the host and image pulls 
     registry.close();
   }
 
-  // The failed download stays in containerd's store, and is removed so that the node works again. `down` unmounts the
-  // volume.
+  // Removes the failed download from containerd's store, so that the node works again. `down` also unmounts the volume.
   await cluster.must('down', '--grace-period', '0');
   rmSync(join(disk, 'worker-1-containerd/io.containerd.content.v1.content/ingest'), { recursive: true });
   await up();

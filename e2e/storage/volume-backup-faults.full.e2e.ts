@@ -81,7 +81,7 @@ test('a volume is unfrozen and the backup resumes when the agent and its helper 
   const command = cluster.must('volume', 'backup', 'create');
   await killWhen('agents', async () => {
     await waitFor('the copy', async () => !existsSync(join(shims, 'hold')), 120_000);
-    // Pauses the shell that would unfreeze the volume first, so that it is killed before it can do so.
+    // First pauses the shell that would unfreeze the volume, so that it is killed before it can do so.
     const pids = readFileSync(join(shims, 'pids'), 'utf8').trim().split(' ').map(Number);
     process.kill(pids[0]!, 'SIGSTOP');
     setImmediate(() => pids.map((pid) => process.kill(pid, 'SIGKILL')));

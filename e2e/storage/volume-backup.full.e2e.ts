@@ -25,7 +25,7 @@ const env = {
 const files = new VolumeApp(cluster, 'files', { namespace: 'shop', env });
 const device = new VolumeApp(cluster, 'device', { isBlock: true, size: '32Mi' });
 
-/** Runs on this host in the volume's root, because busybox has no tools for extended attributes. */
+/** Runs the script on this host in the volume's root, because busybox has no tools for extended attributes. */
 async function inVolume(app: VolumeApp, script: string): Promise<string> {
   const { node, id } = await app.volume();
   const pid = String((await cluster.members()).find(({ name }) => name === node)!.pid);

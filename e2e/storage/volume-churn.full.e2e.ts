@@ -109,7 +109,10 @@ async function left() {
 const persistent = (args: string, input?: string) =>
   waitFor(`kubectl ${args}`, async () => (await cluster.tryKubectl(args.split(' '), input)).code === 0, 120_000);
 
-/** Retries, because a start on a busy machine may take longer than `start` waits. */
+/**
+ * Kills a member and starts it again. The start is retried, because on a busy machine it may take longer than `trimast
+ * start` waits.
+ */
 async function restart(name: string): Promise<void> {
   await cluster.must('kill', name);
   await sleep(prng.float() * 1_000);

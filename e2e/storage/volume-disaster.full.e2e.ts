@@ -54,7 +54,7 @@ const importImage = (name: string) =>
     .get(name)
     .must('ctr', '-a', '/run/trimast/containerd.sock', '-n', 'k8s.io', 'images', 'import', `${shared}/postgres.tar`);
 
-/** Waits until PostgreSQL answers. */
+/** Waits until PostgreSQL answers, and returns the options for connecting to it. */
 function reachDatabase(master: string): Promise<SteadyWriterOptions> {
   const probe = async () => {
     const pod: Pod = JSON.parse(await trimast(master, 'get', 'pod', 'db-0', '-o', 'json'));
@@ -139,7 +139,7 @@ test('stock restic alone checks the bucket and restores the files', async () => 
   await Promise.all(machines.machines.map((machine) => machine.burn()));
   for (const [index, restic] of ['restic', process.env.TRIMAST_NEW_RESTIC].filter(Boolean).entries()) {
     const target = join(folder, `files-${index}`);
-    // The destroyed machines may have left a repository lock.
+    // Removes all repository locks first, because the destroyed machines may have left one.
     const script = `${resticEnv}\n$1 unlock --remove-all; $1 check --read-data
       $1 restore latest --host default/data-db-0 --target "$2"`;
     const command = `${restic} --no-cache --cacert ${folder}/s3/ca.crt`;

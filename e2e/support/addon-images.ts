@@ -24,7 +24,7 @@ export function helmImage(reference: string): Promise<string> {
   return condaImage(reference, 'kubernetes-helm', '/usr/bin/helm');
 }
 
-/** One archive with the controller, the webhook, the CA injector and the ACME solver. */
+/** Builds one archive with the controller, the webhook, the CA injector and the ACME solver. */
 export function certManagerImages(version = 'v1.21.3'): Promise<string> {
   return cached(`cert-manager-${version}-${certManagerSourceHash()}.tar`, async (archive, scratch) => {
     const bin = await buildCertManager(join(scratch, 'go'), version);

@@ -9,7 +9,10 @@ const certManagerSource = join(import.meta.dirname, 'cert-manager');
 const pebbleVersion = 'v2.10.3';
 export const gatewayApiVersion = 'v1.5.1';
 
-/** Returns the cached file, after `make` has written it if needed. The rename keeps partial files out of the cache. */
+/**
+ * Returns the path of the cached file, after `make` has written it if needed. The rename keeps partial files out of the
+ * cache.
+ */
 export async function cached(name: string, make: (file: string, scratch: string) => Promise<unknown>): Promise<string> {
   const file = join(cacheDirectory, name);
   if (existsSync(file)) return file;

@@ -27,8 +27,8 @@ export async function keepPicture(page: Page, name: string): Promise<void> {
 }
 
 /**
- * Checks the page's accessibility in light and dark mode, at both sizes, and takes a screenshot of each. Returns one
- * line per violation.
+ * Checks the page's accessibility in light and dark mode, at both sizes, and saves a screenshot of each if
+ * TRIMAST_SCREENSHOTS is set. Returns one line per violation.
  */
 export async function barriersEverywhere(page: Page, name: string): Promise<string[]> {
   const found: string[] = [];

@@ -16,7 +16,7 @@ export interface LoadReport {
 
 const timeoutMs = 10_000;
 const tickMs = 5;
-/** Requests that are overdue because the machine is busy are still sent, unless they are later than this. */
+/** When the machine is busy, overdue requests are still sent if they are at most this late. */
 const maxLagMs = 100;
 
 export function startLoad(url: string, perSecond: number): { stop(): Promise<LoadReport> } {

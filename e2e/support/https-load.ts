@@ -10,7 +10,7 @@ import type { MachineSet } from './machines/machine-set.ts';
 
 export interface HttpsReport {
   requests: number;
-  /** When the request started, in milliseconds since the start of the load, and its error. */
+  /** The failed requests, each with its error and its start time in milliseconds since the start of the load. */
   failures: { atMs: number; error: string }[];
 }
 

@@ -19,7 +19,7 @@ interface Stretch {
   toMs: number;
 }
 
-/** The longest time in which two machines answered for one address, and the longest in which none did. */
+/** Returns the longest time in which two machines answered for one address, and the longest in which none did. */
 export function longest(answers: readonly Answer[]): { bothMs: number; noneMs: number } {
   let [bothMs, noneMs] = [0, 0];
   for (const address of new Set(answers.map((answer) => answer.address))) {
@@ -73,7 +73,7 @@ export class LinkWatch {
     return this.#answers.slice(this.#answers.findLastIndex(({ atMs }) => atMs < fromMs) + 1);
   }
 
-  /** Machines that have answered for an address within the last `withinMs`. */
+  /** Returns the MAC addresses of the machines that have answered for an address within the last `withinMs`. */
   answering(address: string, withinMs: number): string[] {
     const recent = this.since(Date.now() - withinMs).filter((answer) => answer.address === address);
     return [...new Set(recent.map(({ mac }) => mac))];

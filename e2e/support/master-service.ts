@@ -10,7 +10,9 @@ export interface MasterService {
   readonly name: string;
   readonly configFile: string;
   log(): string;
-  /** `wrapper` is a command that executes its further arguments. `trimast down` stops the process. */
+  /**
+   * Starts the master. `wrapper` is a command that executes its further arguments. `trimast down` stops the process.
+   */
   start(wrapper?: readonly string[]): ReturnType<typeof spawn>;
 }
 

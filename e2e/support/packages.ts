@@ -5,7 +5,7 @@ import { inject } from 'vitest';
 import { launcher } from './machines/masters.ts';
 import { must } from './machines/run.ts';
 
-/** Arguments: DEB SCRATCH_DIRECTORY NEW_DEB. */
+/** A script that repacks a Debian package as version 1.1. Arguments: DEB SCRATCH_DIRECTORY NEW_DEB. */
 const repackAsNextVersion = `
   dpkg-deb -R "$1" "$2"
   sed -i 's/^Version: .*/Version: 1.1/' "$2/DEBIAN/control"

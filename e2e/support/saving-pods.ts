@@ -13,7 +13,10 @@ const onTerm = (handler: string, then = ':') => `trap '${handler}; exit 0' TERM;
 /** The expected log of the pod `store` after one graceful stop and the next start. */
 export const logAfterRestart = 'started\nhook\nsaved\nsidecar\nstarted\n';
 
-/** `store` needs two seconds to save, and runs as a user other than root. `job` exits with 0 on SIGTERM. */
+/**
+ * Returns a manifest with two pods. `store` needs two seconds to save, and runs as a user other than root. `job` exits
+ * with 0 on SIGTERM.
+ */
 export function savingPods(): string {
   const pod = (name: string, spec: object) => ({ apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec });
   const claim = {

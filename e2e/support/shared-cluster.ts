@@ -3,8 +3,9 @@ import { beforeAll, inject } from 'vitest';
 import { Cluster } from './cluster.ts';
 
 /**
- * Call at the top of a test file. The first such file starts the cluster, and the global teardown removes it. A file
- * must not stop members, must use object names of its own, and must remove webhooks and policy bindings that it adds.
+ * Returns the shared cluster, and must be called at the top of a test file. The first such file starts the cluster, and
+ * the global teardown removes it. A file must not stop members, must use object names of its own, and must remove
+ * webhooks and policy bindings that it adds.
  */
 export function sharedCluster(): Cluster {
   const cluster = new Cluster(inject('sharedClusterDirectory'));

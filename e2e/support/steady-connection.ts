@@ -16,7 +16,7 @@ export interface ConnectionReport {
 export interface SteadyConnection {
   /** Resolves at the first response, or when the connection fails. */
   readonly begun: Promise<void>;
-  /** Sends a last message and waits for its response. */
+  /** Sends a last message, waits for its response, and closes the connection. */
   stop(): Promise<ConnectionReport>;
 }
 

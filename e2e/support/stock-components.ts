@@ -65,8 +65,8 @@ export async function stockFlags(name: (typeof programs)[number], cluster: Clust
     `--authorization-kubeconfig=${kubeconfig}`,
     '--bind-address=127.0.0.1',
     `--secure-port=${await freePort('127.0.0.1')}`,
-    // Only one instance of each runs. With leader election, a stall of this overloaded machine would make it lose its
-    // lease and exit.
+    // Only one instance of each program runs. With leader election, a stall on a busy machine would make the program
+    // lose its lease and exit.
     '--leader-elect=false',
   ];
   if (name !== 'kube-controller-manager') return flags;

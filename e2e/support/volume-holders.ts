@@ -25,7 +25,7 @@ export function holdersOf(folder: string): Set<string> {
   return holders;
 }
 
-/** Returns an empty string for a process that has just exited. */
+/** Returns the file's content, or an empty string if it cannot be read, as when its process has just exited. */
 function read(file: string): string {
   try {
     return readFileSync(file, 'utf8');

@@ -37,7 +37,8 @@ afterAll(async () => {
 test("the overview and the claim's page show the current status of volume backups", async () => {
   const page = await signIn(browser, cluster);
   await page.getByRole('heading', { name: 'No problems' }).waitFor();
-  // No node runs backups here, so the test writes the statuses. The finalizer keeps the controller from removing them.
+  // No node runs backups here, so the test writes the statuses. The finalizer keeps the controller from removing the
+  // VolumeBackups.
   const backupOf = (name: string) => {
     return { apiVersion: backupApiVersion, kind: 'VolumeBackup', metadata: { name, finalizers: ['example.com/keep'] } };
   };

@@ -163,7 +163,8 @@ export class ContainerCluster implements ChaosTarget {
   }
 
   /**
-   * A container can only be disconnected from its whole network. Disconnects the masters that appear in the most links.
+   * Disconnects the masters that appear in the most links, because a container can only be disconnected from its whole
+   * network.
    */
   async block(links: readonly Link[]): Promise<void> {
     const network = this.#client.container.dockerode.getNetwork(this.#network);

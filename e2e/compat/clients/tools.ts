@@ -18,7 +18,10 @@ export function findGo(): Tool {
   return ran.status === 0 ? { file } : { missing: `TRIMAST_GO: ${file} is no Go` };
 }
 
-/** Builds the programs in `go/` into `folder`. Reports the tool as missing if modules cannot be fetched. */
+/**
+ * Builds the programs in `go/` into `folder`. Returns `missing` if Go cannot fetch the modules, and throws on any other
+ * failure.
+ */
 export function buildGoPrograms(go: string, folder: string): Tool {
   const built = spawnSync(go, ['build', '-o', `${folder}/`, './...'], {
     cwd: join(import.meta.dirname, 'go'),

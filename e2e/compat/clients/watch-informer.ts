@@ -21,7 +21,7 @@ const settleWithinMs = 60_000;
 const mapCount = 20;
 const namespace = process.env.SESSION_NAMESPACE ?? '';
 
-/** Records the latest value of each name, and all values that each name has had. */
+/** Records the latest value of each ConfigMap, and all values that it has had. */
 class Knowledge {
   readonly last = new Map<string, string>();
   readonly ever = new Set<string>();
@@ -88,7 +88,7 @@ const missed = [...written.ever].filter((value) => !seen.ever.has(value));
 say({ event: 'result', acknowledged: written.ever.size, refused, same, missed, restarts, renewed: renewed.times });
 process.exit(0);
 
-/** Creates, replaces, patches or deletes, in turn. */
+/** Creates, replaces, patches or deletes the ConfigMap, depending on the round. */
 async function write(name: string, round: number): Promise<void> {
   const value = String(round);
   const body = { metadata: { name }, data: { round: value } };

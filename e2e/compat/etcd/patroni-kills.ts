@@ -1,5 +1,5 @@
 /**
- * Alternately kills members of an etcd and the Patroni databases that depend on it, and reports the databases'
+ * Kills, in turn, members of an etcd cluster and the Patroni databases that depend on it, and reports the databases'
  * behavior.
  */
 import { waitFor } from '../../support/cluster.ts';
@@ -31,7 +31,7 @@ export interface Kill {
    * completed a healthy check of etcd. For a replica, until a row is written.
    */
   readonly ms: number;
-  /** The number of new timelines: one for each promotion, including that of a demoted primary. */
+  /** The number of new timelines. Every promotion adds one, even if a former primary is promoted again. */
   readonly promotions: number;
 }
 

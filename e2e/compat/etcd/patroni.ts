@@ -91,7 +91,7 @@ export class PatroniServer {
       restapi: { listen: `127.0.0.1:${restPort}`, connect_address: `127.0.0.1:${restPort}` },
       etcd3: { hosts: etcd.hosts, protocol: etcd.protocol, ...Object.fromEntries(files) },
       bootstrap: {
-        // The shortest intervals that Patroni accepts.
+        // Short intervals, for fast failovers. A `ttl` of 20 is the least that Patroni accepts.
         dcs: { ttl: 20, loop_wait: 3, retry_timeout: 5, postgresql: { use_pg_rewind: true } },
         initdb: [{ encoding: 'UTF8' }, 'data-checksums'],
       },

@@ -135,7 +135,8 @@ export const steps: readonly Step[] = [
   {
     name: 'member add again',
     args: 'member add new --peer-urls=https://127.0.0.1:59999 --learner',
-    // Waits, because within the same second etcd would generate the same member ID and report that conflict instead.
+    // Waits before this step, because within the same second etcd would generate the same member ID and report that
+    // conflict instead.
     pauseMs: 1_500,
   },
   { name: 'member add, no URL', args: 'member add new --peer-urls=nonsense --learner' },

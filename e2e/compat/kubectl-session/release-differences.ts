@@ -1,6 +1,6 @@
 /**
- * The reference is an older Kubernetes version than the one that Trimast serves. Lines about newer features are not
- * compared.
+ * The reference cluster runs an older Kubernetes version than the one that Trimast serves, so lines that name these
+ * newer features are not compared.
  */
 const newNames = [
   'cluster-?trust-?bundle',

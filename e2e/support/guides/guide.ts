@@ -39,7 +39,10 @@ export class Guide {
     this.mentions = [...new Set(spans.filter((span) => programs.test(span)))];
   }
 
-  /** The code block number `index` under a heading, as a shell script. Each placeholder must occur in it. */
+  /**
+   * Returns the code block number `index` under a heading, as a shell script with the placeholders replaced. Throws if
+   * a placeholder does not occur in the block.
+   */
   script(heading: string, index = 0, placeholders: Readonly<Record<string, string>> = {}): string {
     const block = this.#blocks.filter((one) => one.heading === heading)[index];
     if (!block) throw new Error(`${this.page} has no code block ${index} under "${heading}"`);

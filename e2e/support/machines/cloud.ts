@@ -64,7 +64,7 @@ export class MachineCloud {
     addService(this.#server, CloudService, handlers as ServiceHandlers<typeof CloudService>);
   }
 
-  /** The machines of the group. */
+  /** The machines of the node group. */
   get machines(): readonly Machine[] {
     return this.#set.machines.filter(({ name }) => name.startsWith(`${this.group}-`));
   }
@@ -107,7 +107,7 @@ export class MachineCloud {
         await machine.must(...trimastCommand, ...join, '--agent-config', agentFile);
         this.#options.log?.(`${name} has joined`);
       } catch (error) {
-        // The machine was removed meanwhile or failed to start. The cluster requests another one while pods are
+        // The machine was removed meanwhile or failed to start. The cluster requests another machine while pods are
         // pending.
         this.#options.log?.(`${name} does not start: ${(error as Error).message}`);
         await this.#remove(name);

@@ -14,9 +14,9 @@ const releaseTimeoutMs = 60_000;
  * A Perl script that simulates the power cut. Arguments: PID DEVICE VOLUME_DEVICE...
  *
  * EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH drops the page cache and the open journal transaction. It must
- * precede the kill, because unmounting syncs. Each volume then gets FITHAW, because a frozen volume would outlive the
- * machine and its writers could not be killed. Device numbers are checked on the open descriptors, so that no ioctl can
- * reach a file system of the host.
+ * precede the kill of the machine's first process, because unmounting syncs. Each volume then gets FITHAW, because a
+ * frozen volume would outlive the machine and its writers could not be killed. Device numbers are checked on the open
+ * descriptors, so that no ioctl can reach a file system of the host.
  */
 const cutPower = `
   my ($pid, $device, @volumeDevices) = @ARGV;
@@ -67,7 +67,7 @@ async function devicesOf(image: string): Promise<string[]> {
   return names.split(/\s+/).filter(Boolean);
 }
 
-/** The loop devices whose files are on `device`. */
+/** Returns the loop devices whose files are on `device`. */
 async function devicesOn(device: string): Promise<string[]> {
   const number = readFileSync(`/sys/block/${device.slice('/dev/'.length)}/dev`, 'utf8').trim();
   const all = await must('losetup', ['--list', '--noheadings', '--output', 'NAME,BACK-MAJ:MIN']);

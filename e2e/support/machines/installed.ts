@@ -25,7 +25,7 @@ export async function makeInstalledMachines(folder: string, names: readonly stri
   return machines;
 }
 
-/** The user of the running master, and its capabilities as a hexadecimal mask. */
+/** Returns the user of the running master, and its capability bounding set as a hexadecimal mask. */
 export async function masterProcess(machine: Machine): Promise<{ user: string; capabilities: string }> {
   const script = `pid=$(systemctl show --value -p MainPID trimast-master)
     stat -c %U /proc/$pid; sed -n 's/^CapBnd:\\s*0*\\(.\\)/\\1/p' /proc/$pid/status`;
@@ -33,7 +33,7 @@ export async function masterProcess(machine: Machine): Promise<{ user: string; c
   return { user: user!, capabilities: capabilities! };
 }
 
-/** The overall exposure that `systemd-analyze security` gives the master's unit. */
+/** Returns the overall exposure level that `systemd-analyze security` gives the master's unit. */
 export async function exposureOf(machine: Machine): Promise<number> {
   const report = await machine.must(
     'systemd-analyze',

@@ -11,7 +11,10 @@ import { MachineSet } from './machine-set.ts';
 
 const repository = resolve(import.meta.dirname, '../../..');
 export const launcher = join(repository, 'trimast');
-/** Uses this host's compile cache, so that new machines need not each compile the sources. */
+/**
+ * The `trimast` command for use in a machine. It uses this host's compile cache, so that new machines need not each
+ * compile the sources.
+ */
 export const trimastCommand = [
   ...['env', `NODE_COMPILE_CACHE=${join(repository, 'node_modules/.cache/compile')}`, launcher],
 ] as const;
@@ -32,8 +35,8 @@ export const makeWorkerRoot = (folder: string, morePackages: readonly string[] =
   makeHostRoot(folder, [...workerPackages, ...morePackages]);
 
 /**
- * The repository is read-only inside the machines, so this builds the launcher's cache and the program that masters and
- * agents run beforehand.
+ * Builds the launcher's cache and the program that masters and agents run. This must be done beforehand, because the
+ * repository is read-only inside the machines.
  */
 export async function buildProgram(): Promise<void> {
   await promisify(execFile)(launcher, ['version']);

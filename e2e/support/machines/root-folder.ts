@@ -27,7 +27,7 @@ export async function ensureRoot(folder: string, options: RootOptions = {}): Pro
       making,
       'http://deb.debian.org/debian',
     ]);
-    // Keeps packages that are installed later from starting services, because the machines have no systemd.
+    // Keeps packages that are installed later from starting services, because a machine may run without systemd.
     writeFileSync(`${making}/usr/sbin/policy-rc.d`, '#!/bin/sh\nexit 101\n', { mode: 0o755 });
     renameSync(making, folder);
   } catch (error) {

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 
 export interface Output {
-  /** 128 or more means that a signal killed the program. */
+  /** The exit code, or 128 if a signal killed the program. */
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;

@@ -41,7 +41,10 @@ function podsOf(app: string, script: string, more: object = {}): object {
   return { selector: { matchLabels: { app } }, template: { metadata: { labels: { app } }, spec } };
 }
 
-/** The outcomes so far, oldest first: `web@NODE` or `failed`. Read from the machine's disk, so no API is needed. */
+/**
+ * Returns the outcomes so far, oldest first: `web@NODE` or `failed`. They are read from the machine's disk, so no API
+ * is needed.
+ */
 export async function clientResults(machine: Machine): Promise<string[]> {
   const { stdout } = await machine.run('sh', '-c', 'cat /var/log/pods/default_client-*/main/*.log');
   return stdout.match(/(web@\S+|failed)$/gm) ?? [];

@@ -9,7 +9,7 @@ export const postgresUser = 70;
 
 const root = '/usr/lib/postgresql';
 
-/** Returns undefined if no PostgreSQL server is installed. */
+/** Returns the installation directory of the PostgreSQL server, or undefined if none is installed. */
 export function postgresFolder(): string | undefined {
   const [version] = existsSync(root) ? readdirSync(root).sort().reverse() : [];
   const folder = join(root, version ?? '');
