@@ -62,7 +62,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('any master proxies requests to pods, services and nodes', async () => {
+test('the API server proxies requests to pods, services and nodes', async () => {
   const root = '/api/v1/namespaces/default';
   const raw = (path: string) => cluster.kubectl(`get --raw ${path}`);
   const linked = (prefix: string) => `<a href="${prefix}/next">next</a>`;

@@ -47,7 +47,7 @@ async function ask(token: string, ca: string): Promise<{ code: number; message: 
   });
 }
 
-test("a pod's mounted token authenticates as its ServiceAccount on every master", async () => {
+test("a pod's mounted token authenticates as its ServiceAccount until the pod is deleted", async () => {
   const [token, ca, namespace] = await Promise.all(
     ['token', 'ca.crt', 'namespace'].map((file) => cluster.kubectl(`exec robot -- cat ${folder}/${file}`)),
   );

@@ -12,7 +12,7 @@ const cluster = new Cluster();
 afterAll(() => cluster.destroy());
 
 test.skipIf(etcdctl === undefined)(
-  `etcdctl finds no difference${etcdctl === undefined ? ' (skipped: no etcd, etcdctl and etcdutl in TRIMAST_ETCD_BIN or on PATH)' : ''}`,
+  `etcdctl prints the same with Trimast as with etcd${etcdctl === undefined ? ' (skipped: no etcd, etcdctl and etcdutl in TRIMAST_ETCD_BIN or on PATH)' : ''}`,
   async () => {
     await cluster.up('--workers', '0');
     const { differences, compared } = await compare(etcdctl!, await accessOf(cluster));

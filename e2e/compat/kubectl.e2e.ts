@@ -75,7 +75,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     expect(await kubectl('rollout status deployment/web --timeout=60s')).toContain('successfully rolled out');
   });
 
-  test('get prints the columns of Kubernetes: plain, wide, yaml, names, jsonpath, sorted', async () => {
+  test("get prints Kubernetes' columns, and supports wide, yaml, name, jsonpath and sorted output", async () => {
     expect((await kubectl('get pods')).split('\n')[0]).toMatch(/^NAME +READY +STATUS +RESTARTS +AGE$/);
     expect((await kubectl('get pods -o wide')).split('\n')[0]).toMatch(
       /^NAME +READY +STATUS +RESTARTS +AGE +IP +NODE +NOMINATED NODE +READINESS GATES$/,
@@ -133,7 +133,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     expect(await cluster.kubectl(`describe namespace ${namespace}`)).toContain('Status:       Active');
   });
 
-  test('scale, label, annotate, patch, set image and rollout undo work', async () => {
+  test('scale, label, annotate, patch, set env and rollout undo work', async () => {
     expect(await kubectl('scale deployment/web --replicas=2')).toBe('deployment.apps/web scaled\n');
     expect(await kubectl('label deployment web tier=front')).toBe('deployment.apps/web labeled\n');
     expect(await kubectl('annotate deployment web note=x')).toMatch(/^deployment.apps\/web annotated?\n$/);
@@ -426,7 +426,7 @@ spec:
     );
   });
 
-  test('exec with a terminal, cp in both directions, port-forward and attach work', async () => {
+  test('exec with a terminal, cp in both directions and port-forward work, and a failed exec says why', async () => {
     const terminal = (command: string) => ['-qec', command, '/dev/null'];
     const program = `${newest![1]} --kubeconfig ${cluster.kubeconfig} -n ${namespace}`;
     const tty = spawn('script', terminal(`${program} exec -it steady -- sh -c 'tty; exit 4'`), { stdio: 'pipe' });

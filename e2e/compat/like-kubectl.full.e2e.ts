@@ -125,7 +125,7 @@ describe('apply', () => {
     ['apply -f @api.json --force-conflicts', 2],
   ]);
 
-  test('each program reports as unchanged what the other one applied', async () => {
+  test('each program reports as unchanged the objects that the other program applied', async () => {
     expect((await kubectl('apply -f @maps.json', ours)).stdout).toMatch(/^(\S+ unchanged\n){7}$/);
     expect((await trimast('apply -f @maps.json', theirs)).stdout).toMatch(/^(\S+ unchanged\n){7}$/);
   });

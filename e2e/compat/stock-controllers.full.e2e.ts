@@ -45,7 +45,7 @@ const selecting = (app: string, extra: object = {}) => ({
   ...extra,
 });
 
-test.skipIf(!folder)(`nodes become Ready and every kind of workload runs${why}`, async () => {
+test.skipIf(!folder)(`nodes become Ready, and a Deployment, StatefulSet, DaemonSet and Job run${why}`, async () => {
   await cluster.kubectl('wait --for=condition=Ready nodes --all --timeout=120s');
   const objects = [
     named('apps/v1', 'Deployment', 'd', selecting('d', { replicas: 2 })),

@@ -95,7 +95,7 @@ test('every master serves reads, writes and watches, whether or not it is the le
   }
 });
 
-test('a master that is cut off from its peers ends its watches and leaves the Service kubernetes until it is back', async () => {
+test('a master that is cut off from its peers ends its watches and leaves the endpoints of the Service "kubernetes" until it is back', async () => {
   const { name, address, ports } = await cluster.leader();
   const target = chaosTarget(cluster);
   const client = new HttpClient({ ...loadKubeconfig(cluster.kubeconfig), server: `https://${address}:${ports.api}` });
@@ -114,7 +114,7 @@ test('a master that is cut off from its peers ends its watches and leaves the Se
   await waitFor('its endpoint to be restored', async () => (await withdrawnMasters(cluster)).length === 0);
 });
 
-test('SIGKILL of the leader under 100 writes/s: every acknowledged write is there, writes resume, pods are untouched', async () => {
+test('after SIGKILL of the leader under 100 writes/s, no acknowledged write is lost, writes resume and pods are untouched', async () => {
   const containers = await runningContainers();
   const writer = new SteadyWriter(cluster.kubeconfig, 'default', 'kill-leader', 100);
   const client = connect(cluster.kubeconfig);

@@ -52,7 +52,7 @@ test('scales from three masters to five under writes, and back to three', async 
   expect(acknowledged.filter((name) => !present.has(`configmap/${name}`))).toEqual([]);
 });
 
-test('a dead master whose disk is gone is replaced in one step, and its id is not used again', async () => {
+test('a dead master whose disk is gone is replaced in one step by a master with a new name', async () => {
   const [dead] = (await list()).filter(({ role }) => role === 'voter');
   await cluster.must('kill', dead!.name);
   rmSync(join(cluster.dir, 'data', dead!.name), { recursive: true });

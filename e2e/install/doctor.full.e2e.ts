@@ -85,7 +85,7 @@ test('without a leader, the checks run and the bundle is complete and holds no s
   expect(secrets.filter((text) => content.includes(text))).toEqual([]);
 });
 
-test('an MTU black hole is measured', async () => {
+test('doctor reports an MTU black hole and the largest packet size that passes', async () => {
   await sh('m2', 'iptables -I INPUT -i eth0 -m length --length 1401:65535 -j DROP');
   expect(await output('doctor')).toContain('from m1 to 192.168.50.12 are dropped silently; 1400 bytes pass');
 });

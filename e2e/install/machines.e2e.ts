@@ -116,7 +116,7 @@ test('after init and four joins, pods resolve names and reach the API and each o
   });
 });
 
-test('doctor gets a report from every member and finds all paths open', async () => {
+test('doctor gets a report from every member and finds no problem with ports, MTU or certificates', async () => {
   const { stdout } = await machines.get('m1').run(...trimastCommand, 'doctor');
   expect(stdout).toMatch(/5 members reported[\s\S]*ok +ports[\s\S]*ok +mtu[\s\S]*ok +certificates/);
 });

@@ -31,7 +31,7 @@ afterAll(async () => {
   await Promise.all([first.destroy(), second.destroy()]);
 });
 
-test('the clusters share no address, port, process or name', async () => {
+test('the clusters share no listening endpoint and no process', async () => {
   const [one, two] = [await first.status(), await second.status()];
   const endpoints = (members: typeof one.members) =>
     members.flatMap((item) => Object.values(item.ports).map((port) => `${item.address}:${port}`));

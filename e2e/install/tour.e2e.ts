@@ -57,13 +57,13 @@ test('"trimast up" starts three masters and two Ready workers, and prints the ne
   expect(ready).toEqual(['True', 'True']);
 });
 
-test('a second "trimast up" starts nothing and changes nothing', async () => {
+test('a second "trimast up" starts no process and restarts none', async () => {
   const before = (await cluster.status()).members.map((member) => [member.name, member.pid]);
   await cluster.up();
   expect((await cluster.status()).members.map((member) => [member.name, member.pid])).toEqual(before);
 });
 
-test('apply: the example runs on both workers, reachable from pod to pod across them', async () => {
+test('the applied example runs on both workers, and a pod on one worker reaches a pod on the other', async () => {
   await cluster.kubectl(`apply -f ${hello}`);
   const items = await allReady(3);
   expect(new Set(items.map((pod) => pod.spec.nodeName)).size).toBe(2);
@@ -75,7 +75,7 @@ test('apply: the example runs on both workers, reachable from pod to pod across 
   expect(page.length).toBeGreaterThan(0);
 });
 
-test('kill leader: another master takes over, pods keep their containers, and the Deployment still scales', async () => {
+test('after "trimast kill leader", another master takes over, pods keep their containers, and the Deployment still scales', async () => {
   const before = await pods();
   const oldLeader = await cluster.leader();
   await cluster.must('kill', 'leader');

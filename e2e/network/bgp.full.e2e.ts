@@ -156,20 +156,23 @@ test.runIf(isThere)(
   },
 );
 
-test.runIf(isThere)('a cordon and the exclusion label withdraw routes', async () => {
-  const [[front], [near]] = [await addressesOf('front'), await addressesOf('near')];
-  const expectWays = (...counts: number[]) =>
-    waitFor(`${counts} ways`, async () => [front!, near!].every((to, index) => waysTo(to).length === counts[index]));
-  const label = 'node.kubernetes.io/exclude-from-external-load-balancers';
-  await cluster.kubectl('cordon worker-1');
-  await expectWays(1, 1);
-  await cluster.kubectl('uncordon worker-1');
-  await expectWays(2, 1);
-  await cluster.kubectl(`label node worker-1 ${label}=true`);
-  await expectWays(1, 0);
-  await cluster.kubectl(`label node worker-1 ${label}-`);
-  await expectWays(2, 1);
-});
+test.runIf(isThere)(
+  'cordoning a node, or labeling it as excluded from load balancers, withdraws its routes',
+  async () => {
+    const [[front], [near]] = [await addressesOf('front'), await addressesOf('near')];
+    const expectWays = (...counts: number[]) =>
+      waitFor(`${counts} ways`, async () => [front!, near!].every((to, index) => waysTo(to).length === counts[index]));
+    const label = 'node.kubernetes.io/exclude-from-external-load-balancers';
+    await cluster.kubectl('cordon worker-1');
+    await expectWays(1, 1);
+    await cluster.kubectl('uncordon worker-1');
+    await expectWays(2, 1);
+    await cluster.kubectl(`label node worker-1 ${label}=true`);
+    await expectWays(1, 0);
+    await cluster.kubectl(`label node worker-1 ${label}-`);
+    await expectWays(2, 1);
+  },
+);
 
 test.runIf(isThere)('routes survive an agent restart, and are withdrawn with the last endpoint', async () => {
   const [address] = await addressesOf('near');

@@ -77,7 +77,7 @@ test('NetworkPolicies are enforced over flannel', async () => {
   await waitFor('the policy', async () => (await get(address)) === 'failed');
 });
 
-test('agents that restart without the Service proxy and policies remove their rules', async () => {
+test('agents that restart with the Service proxy and policies disabled remove their rules', async () => {
   const agent = { podNetwork: false, serviceProxy: false, networkPolicy: false };
   writeFileSync(topologyFile, JSON.stringify({ ...topology(), agent }));
   for (const worker of ['worker-1', 'worker-2']) await cluster.must('restart', worker);

@@ -118,7 +118,7 @@ function tour(cluster: Cluster, families: readonly ('IPv4' | 'IPv6')[]): void {
     await cluster.kubectl('wait --for=condition=Ready pod/probed --timeout=60s');
   });
 
-  test('net check reports no problem, including between pods', async () => {
+  test('net check succeeds and prints its connectivity matrix', async () => {
     const matrix = await cluster.must('net', 'check');
     expect(matrix.trim().split('\n').slice(1)).toHaveLength(4);
     expect(await cluster.kubectl(`logs ${(await pods())[0]!.metadata!.name}`)).toBeDefined();
@@ -172,7 +172,7 @@ describe('dual stack with tunnels', () => {
 
   tour(cluster, ['IPv4', 'IPv6']);
 
-  test('packets to the other node go through its tunnel', async () => {
+  test("the route to the other node's pods uses the VXLAN device", async () => {
     const { members } = await cluster.status();
     const { pid } = members.find(({ name }) => name === 'worker-1')!;
     const { stdout } = await run('nsenter', [`--net=/proc/${pid}/ns/net`, 'ip', 'route', 'show', 'proto', '84']);

@@ -271,7 +271,7 @@ spec:
   expect(said).toEqual(probes.map(() => 'blocked'));
 });
 
-test('DNS handles Services, pod host names, aliases and missing names, also under a policy that allows only DNS', async () => {
+test('DNS resolves Service names and pod address names, and returns NXDOMAIN for a missing name, under a policy that allows only DNS', async () => {
   const [, , , client] = people;
   const lookUp = async (name: string) =>
     (await inPod(client, `nslookup -type=a ${name} 2>&1 | sed -n '/^Name/,$p'`)).stdout;
@@ -285,7 +285,7 @@ test('DNS handles Services, pod host names, aliases and missing names, also unde
   expect(await lookUp(`${reverse}.blue.pod.cluster.local`)).toContain(addresses.get('blue/web')!);
 });
 
-test('DNS reflects a Service change at once, and no query is lost during an agent restart', async () => {
+test('DNS resolves a new ExternalName Service, and lookups with one retry keep succeeding during an agent restart', async () => {
   const [, , , client] = people;
   await cluster.kubectl(
     'apply -f -',

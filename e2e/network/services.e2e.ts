@@ -158,7 +158,7 @@ test('all pods answer at every node port, and at the ClusterIP from a node', asy
   ).toEqual(pods);
 });
 
-test('a pod reaches a Service by address, also itself, and gets an answer from each of its pods', async () => {
+test('a pod reaches a Service by its ClusterIP, and gets answers from every pod of that Service, including itself', async () => {
   const { clusterIP } = (await get('web')).spec!;
   const pods = await podsOn();
   const script = `for i in $(seq 40); do (printf 'GET / HTTP/1.0\\r\\n\\r\\n'; sleep 0.1) | nc -w 5 ${clusterIP} 80 | tail -1; done`;
@@ -196,7 +196,7 @@ test('connections to a Service without endpoints, or to an unknown port, are ref
   expect(other.failures[0]).toContain('ECONNREFUSED');
 });
 
-test('an in-cluster client reaches the API through the Service kubernetes, verifies it and authenticates with its token', async () => {
+test('an in-cluster client reaches the API through the Service "kubernetes", verifies its certificate and authenticates with its token', async () => {
   const folder = join(cluster.dir, 'client');
   mkdirSync(folder);
   // Some builds of kubectl need the dynamic loader.

@@ -208,7 +208,7 @@ spec:
   volumes: [{ name: scratch, emptyDir: {} }]
 `;
 
-test('a task left by a failed start and unknown to CRI is removed with its pod', async () => {
+test('a containerd task that CRI does not know, as after a failed start, is removed with its pod', async () => {
   const before = held();
   await cluster.kubectl('apply -f -', endsOnce);
   const id = await waitFor('the end of its first container', async () => {

@@ -180,7 +180,7 @@ test('pods get Service environment variables, and kubectl top shows usage', asyn
   await waitFor('usage of the pod', async () => (await cluster.kubectl('top pod --containers')).includes('told'));
 });
 
-test('a pod gets a user namespace if the runtime supports it, and an error otherwise', async () => {
+test('a pod gets a user namespace if the runtime supports it, and an event with the reason otherwise', async () => {
   const node = await cluster.json<Node>('get node worker-1');
   const handler = node.status?.runtimeHandlers?.find(({ name }) => !name);
   const container =

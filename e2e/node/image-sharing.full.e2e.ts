@@ -145,7 +145,7 @@ test('when the source node is killed during a transfer, the others fetch the res
   await cluster.must('up');
 });
 
-test('a cached registry gets each request once, even if all nodes pull the image at the same time', async () => {
+test('when a registry is cached, it receives each request only once, even if all nodes pull the image at the same time', async () => {
   const registry = repository.slice(0, repository.indexOf('/'));
   const spec = { caches: [{ registry, server: `http://${registry}` }] };
   await cluster.kubectl(`patch imageregistry cluster --type merge -p ${JSON.stringify({ spec })}`);

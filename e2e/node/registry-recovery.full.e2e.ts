@@ -138,7 +138,7 @@ test('prune deletes an overwritten image, but not the one that a pod runs', asyn
   ).rejects.toThrow();
 }, 300_000);
 
-test('missing blobs are reported while their disk is gone, and the images work again when it returns', async () => {
+test('missing blobs are reported while their directory is gone, and an image can be pulled again when it returns', async () => {
   renameSync(join(blobs(), 'sha256'), join(folder, 'away'));
   await expect(pull('default/before:1')).rejects.toThrow();
   expect((await cluster.trimast('image', 'check')).code).toBe(1);

@@ -12,7 +12,7 @@ afterAll(() => cluster.destroy());
 test.each([
   ['DaemonSet', 'ds/agent', workload('DaemonSet', 'agent', {})],
   ['StatefulSet', 'sts/db', workload('StatefulSet', 'db', { replicas: 2, serviceName: 'db' })],
-])('a %s rolls out, is updated, undone and restarted', async (_, name, manifest) => {
+])('a %s is rolled out, updated, rolled back and restarted', async (_, name, manifest) => {
   const app = name.split('/')[1];
   const settings = () => kubectl(`get pods -l app=${app} -o jsonpath={.items[*].spec.containers[*].env[*].value}`);
   await kubectl('apply -f -', manifest);

@@ -113,7 +113,7 @@ test('a volume is provisioned for its first pod, keeps its data across pods, and
   expect(callsAbout(volume)).toEqual(['createVolume', ...use, ...use, 'deleteVolume']);
 });
 
-test('a claim with immediate binding gets a volume at once, and it expands while in use', async () => {
+test('a claim with immediate binding gets a volume without a pod, and the volume can be expanded while in use', async () => {
   await apply(claim('early', 'at-once'));
   await kubectl('wait --for=jsonpath={.status.phase}=Bound pvc/early --timeout=60s');
   await apply(pod('user', 'early'));
@@ -127,7 +127,7 @@ test('a claim with immediate binding gets a volume at once, and it expands while
   await waitFor('the volume is deleted', async () => (await kubectl('get pv -o name')).trim() === '');
 });
 
-test('a driver takes a snapshot, restores a volume from it, and deletes it', async () => {
+test('a driver takes a snapshot, restores a volume from it, and deletes the snapshot', async () => {
   const group = 'snapshot.storage.k8s.io';
   await apply(
     {

@@ -66,7 +66,7 @@ test("the scheduler takes each node's free storage into account", async () => {
   await kubectl('delete pod/huge pvc/huge');
 });
 
-test('a full volume affects only its own pod, keeps its data, and leaves nothing behind', async () => {
+test('a full volume affects only its own pod and can be expanded; data outlives a pod, and deleted volumes leave nothing behind', async () => {
   await apply(claim('small', '64Mi'), claim('other', '64Mi'), pod('writer', 'small'), pod('neighbour', 'other'));
   await kubectl('wait --for=condition=Ready pod/writer pod/neighbour --timeout=180s');
   const write = (name: string, mib: number) =>

@@ -92,7 +92,7 @@ test('a volume is unfrozen and the backup resumes when the agent and its helper 
   expect(images()).toHaveLength(1);
 }, 300_000);
 
-describe.each(['leader', 'agents'] as const)('%s killed', (victims) => {
+describe.each(['leader', 'agents'] as const)('when the test kills the %s', (victims) => {
   test.each(['pre', 'post', 'upload'])(
     'a backup resumes from its %s step',
     async (step) => {
@@ -122,7 +122,7 @@ describe.each(['leader', 'agents'] as const)('%s killed', (victims) => {
   );
 
   test.each(['Stopping', 'Copying', 'Rebinding', 'Cleaning'])(
-    'a move and a restore resume from %s',
+    'a move and a restore that are interrupted in phase %s either resume or leave the claim unchanged',
     async (phase) => {
       const run = async (...args: string[]) => {
         let command: Promise<Output> | undefined;

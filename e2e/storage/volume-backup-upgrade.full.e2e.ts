@@ -115,7 +115,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}, masters fir
     await expectRestored(runNew, taken[2]!);
   });
 
-  test('the upgraded agent restores old backups, which expire only after enough complete ones', async () => {
+  test('the upgraded agent restores old backups, which expire only once there are enough backups with a completion record', async () => {
     await runNew('restart', 'worker-1');
     await expectRestored(runNew, taken[0]!, '--snapshot', taken[0]!.id);
     // Enabling again makes the repository maintenance run now. The maintenance records the repository's ID, which makes
@@ -138,7 +138,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}, masters fir
 describe.skipIf(!hasRelease(released))(`an upgrade from ${released}, agents first`, { timeout: timeoutMs }, () => {
   useReleasedCluster();
 
-  test('a new agent writes completion records for an old leader, and expires nothing', async () => {
+  test('under an old leader, a new agent writes completion records and expires nothing', async () => {
     await runNew('restart', 'worker-1');
     await backUp(runOld);
     await expectListed([0, 1], [2]);

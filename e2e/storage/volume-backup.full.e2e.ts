@@ -123,7 +123,7 @@ test('old backups expire, and an unmounted directory is not written to', async (
   renameSync(`${place}.away`, place);
 }, 300_000);
 
-test('a day later, the data of expired backups is pruned and the rest is intact', async () => {
+test('after the prune interval, the data of expired backups is pruned and the rest is intact', async () => {
   const restic = async (args: string) =>
     String(execFileSync('sh', ['-ec', `${await backup('env')}\nrestic --no-cache --no-lock ${args}`]));
   const blobs = async () => (await restic('list blobs')).trim().split('\n').length;
@@ -156,7 +156,7 @@ test('a restore never overwrites, and brings back a deleted namespace and a bloc
   expect(await readDevice()).toBe('raw\n');
 }, 400_000);
 
-test('data that restic 0.14 cannot preserve is refused', async () => {
+test('with restic 0.14, data that it cannot preserve is refused; otherwise the data is restored intact', async () => {
   const isOld = /^restic 0\.14\./.test(String(execFileSync('restic', ['version'])));
   await inVolume(files, String.raw`ln -s "$(printf 'caf\351')" odd; truncate -s 100M sparse`);
   if (isOld) {
@@ -173,7 +173,7 @@ test('data that restic 0.14 cannot preserve is refused', async () => {
   expect(await inVolume(copy, describeFiles)).toBe(await inVolume(files, describeFiles));
 }, 400_000);
 
-test('a tenant sees the state of its own backups and nothing else; the password is in no log or status', async () => {
+test("a tenant may list its own namespace's backups, but not change them or the policy; the password is in no log or status", async () => {
   await cluster.kubectl('create rolebinding tenant -n shop --clusterrole admin --user tenant');
   const may = async (what: string) =>
     (await cluster.tryKubectl(['auth', 'can-i', '--as', 'tenant', ...what.split(' ')])).code === 0;

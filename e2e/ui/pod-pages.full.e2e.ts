@@ -58,7 +58,7 @@ async function outcomeAt(origin: string): Promise<unknown> {
   return JSON.parse((await tab.locator('output').textContent())!);
 }
 
-test("at the dashboard's address, a pod's page runs but gets neither the session nor the origin", async () => {
+test("at the dashboard's address, a pod's page runs but cannot use the session, browser storage or workers", async () => {
   expect(await outcomeAt(new URL(page.url()).origin)).toMatchObject({
     user: 'refused',
     session: 'refused',

@@ -112,7 +112,7 @@ test('a running pod shows its last exit, limits and usage', async () => {
   await expect.poll(() => page.getByRole('textbox', { name: 'Status' }).inputValue()).toContain('exitCode: 3');
 });
 
-test('the list of pods has CPU and memory', async () => {
+test('the list of pods shows CPU and memory usage', async () => {
   await page.goto(`${ui}list/pods?namespace=default&sort=-Memory`);
   await page.getByRole('row', { name: /restarted .* \d+m \d+[KM]i$/ }).waitFor(patience);
   expect(await page.getByRole('row').last().textContent()).not.toMatch(/[KM]i$/);

@@ -39,7 +39,7 @@ const web = {
   },
 };
 
-test('a "trimast ui" link signs in once, and the first page is small and shows the leader', async () => {
+test('a "trimast ui" link signs in only once, and the first page is under 100 kB and shows the leader', async () => {
   const link = await linkOf();
   const page = await (await browser.newContext()).newPage();
   let bytes = 0;
