@@ -1,4 +1,4 @@
-// A leader election. `work(lost, revision)` runs while this program leads; see lock.mjs for its arguments.
+// Runs a leader election. `work(lost, revision)` runs while this program leads; see lock.mjs for its arguments.
 import { ask, fencingRevision, withLease } from './lease.mjs';
 
 export function lead(etcd, name, self, work) {

@@ -11,7 +11,7 @@ const protos = loadSync(files, { includeDirs, longs: String, enums: String, defa
 const { etcdserverpb, v3lockpb, v3electionpb } = loadPackageDefinition(protos);
 const leaseSeconds = 10;
 const renewIntervalMs = 1_000;
-/** `lost` aborts this long before the lease can expire, which gives the work time to stop. */
+/** The `lost` signal aborts this long before the lease can expire, which gives the work time to stop. */
 const marginMs = 3_000;
 
 export class Etcd {
@@ -31,7 +31,7 @@ export class Etcd {
   }
 }
 
-/** A unary call: `ask(etcd.kv, 'Range', { key })`. The signal cancels it. */
+/** Makes a unary call, as in `ask(etcd.kv, 'Range', { key })`. The signal cancels the call. */
 export function ask(client, name, request, signal) {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
@@ -80,7 +80,7 @@ export async function withLease({ leases }, work) {
     const sentMs = performance.now();
     const renewal = leases.LeaseKeepAlive({ deadline: Date.now() + leaseSeconds * 1_000 });
     renewal.on('data', ({ TTL }) => (TTL === '0' ? lose() : extend(sentMs, Number(TTL))));
-    // The next renewal may succeed. If none does, `expiry` fires.
+    // Ignores the error, because the next renewal may succeed. If none does, the `expiry` timer fires.
     renewal.on('error', () => undefined);
     renewal.end({ ID });
   }, renewIntervalMs);

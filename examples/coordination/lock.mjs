@@ -1,5 +1,5 @@
-// A distributed lock. `work(lost, revision)` gets a fencing revision, and a signal that aborts before another client
-// can acquire the lock.
+// Runs `work(lost, revision)` while holding a distributed lock. `lost` is a signal that aborts before another client
+// can acquire the lock, and `revision` is a fencing token.
 import { ask, fencingRevision, withLease } from './lease.mjs';
 
 export function hold(etcd, name, work) {

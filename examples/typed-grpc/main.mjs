@@ -9,7 +9,7 @@ const { apps, core } = loadPackageDefinition(loadSync(protos, { includeDirs: ['p
 const headers = Metadata.fromHttp2Headers({ authorization: `Bearer ${token}`, 'field-manager': 'example' });
 const caller = credentials.createFromMetadataGenerator((_, done) => done(null, headers));
 const tls = credentials.combineChannelCredentials(credentials.createSsl(readFileSync(ca)), caller);
-// Node.js rejects an IP address as a TLS server name. Every master's certificate includes this name.
+// Node.js rejects an IP address as a TLS server name. Every master's certificate includes the name `kubernetes`.
 const name = { 'grpc.ssl_target_name_override': 'kubernetes', 'grpc.default_authority': 'kubernetes' };
 // Without pings, a watch on a master that has lost power stays silent.
 const pings = { 'grpc.keepalive_time_ms': 3000, 'grpc.keepalive_timeout_ms': 3000 };
