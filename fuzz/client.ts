@@ -11,7 +11,7 @@ export interface ClientOptions {
   tlsOf(identity: Identity): SecureContextOptions;
 }
 
-/** The client closes a stream (watch, log) this long after its response headers arrive. */
+/** The client closes a streaming response (a watch or a followed log) this long after its headers arrive. */
 const streamMs = 40;
 /** How long the client reads from a raw connection after sending the last chunk. */
 const rawMs = 60;
@@ -58,7 +58,7 @@ export class FuzzClient {
         if (answer.begun || !outgoing.errored) answer.end();
       });
       outgoing.on('error', () => {
-        // The server closed the idle connection just as it was reused, so the request never arrived. Send it again.
+        // The server probably closed the idle connection just as it was reused, so the request is sent again.
         if (outgoing.reusedSocket && !answer.begun) {
           agent.destroy();
           resolve(this.#http1(one));

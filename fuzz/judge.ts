@@ -1,4 +1,4 @@
-/** The invariants that every response must satisfy. Pure. */
+/** The invariants that every response must satisfy. The checks have no side effects. */
 import type { Answer, FuzzCase } from './types.ts';
 
 /** No normal request takes this long, even on a busy machine. Exceeding it indicates a hang or a runaway expression. */
@@ -36,7 +36,10 @@ function isDefined(status: number, text: string): boolean {
   return failuresOfOthers.some((known) => known.test(text));
 }
 
-/** A raw connection may get any number of responses, including none, but never a 500 or 505. */
+/**
+ * Checks the bytes received on a raw connection. They may hold any number of responses, including none, but no 500 or
+ * 505 unless `isDefined` allows it.
+ */
 function judgeRaw(answer: Answer): string | undefined {
   const head = answer.body.toString('latin1');
   const match = /HTTP\/1\.1 (500|505)[^\r]*/.exec(head);

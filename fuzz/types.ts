@@ -50,7 +50,7 @@ export interface Target {
   close(): Promise<void>;
 }
 
-/** One file in `corpus/`: requests to send in order to an empty API. None may violate an invariant. */
+/** One file in `corpus/`: requests to send in order to an empty API. No response may violate an invariant. */
 export interface CorpusEntry {
   /** The bug that this entry reproduces. */
   readonly about: string;

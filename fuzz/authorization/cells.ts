@@ -1,6 +1,6 @@
 /**
  * Enumerates the cells of the authorization table: one cell per verb and resource or URL to check. The order is the
- * same for recording and for comparison. Pure.
+ * same for recording and for comparison. The functions have no side effects.
  */
 
 export type TableResource = readonly [group: string, resourceAndSubresource: string];

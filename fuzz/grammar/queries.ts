@@ -1,4 +1,7 @@
-/** Query strings and headers: options of lists, writes and deletions, selectors, tokens, content negotiation. */
+/**
+ * Generates query strings and headers: options of lists, writes and deletions, selectors, tokens and content
+ * negotiation.
+ */
 import type { World } from '../world.ts';
 import { anyString, strings } from './values.ts';
 

@@ -4,8 +4,8 @@ import { setImmediate as turn } from 'node:timers/promises';
 import type { Prng } from '../../src/lib/prng.ts';
 
 /**
- * The number of bytes that a non-reading peer sends, and the maximum number of response bytes that may be queued for
- * that peer.
+ * `floodBytes` is the most that a peer that never reads will send. `maxUnsentBytes` is the most response bytes that may
+ * be queued for that peer.
  */
 export const floodBytes = 8 * 2 ** 20;
 export const maxUnsentBytes = 2 * 2 ** 20;

@@ -5,7 +5,10 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Answer } from './types.ts';
 
-/** @throws Error with the compiler's output */
+/**
+ * Builds the Go program as `file`.
+ * @throws Error with the compiler's output if the build fails
+ */
 export function buildProgram(go: string, file: string): void {
   const built = spawnSync(go, ['build', '-o', file, '.'], {
     cwd: join(import.meta.dirname, 'go'),
@@ -16,7 +19,7 @@ export function buildProgram(go: string, file: string): void {
   if (built.status !== 0) throw new Error(`go build failed:\n${built.stderr}`);
 }
 
-/** Returns one result per input, in order. */
+/** Sends the inputs to the Go program, and returns one result per input, in order. */
 export async function ask(program: string, topic: string, inputs: Iterable<unknown>): Promise<Answer[]> {
   const child = spawn(program, { stdio: ['pipe', 'pipe', 'inherit'] });
   const answers: Answer[] = [];

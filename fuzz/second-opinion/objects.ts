@@ -48,7 +48,10 @@ const special: Readonly<Record<string, (prng: Prng) => unknown>> = {
 };
 const freeForm = /\.(RawExtension|FieldsV1|JSON|JSONSchemaProps\w*)$/;
 
-/** Generates a value that fits the schema. Returns undefined if it generates none. */
+/**
+ * Generates a value that fits the schema. Returns undefined for free-form types, for objects deeper than `maxDepth`,
+ * and for lists and nested objects that stay empty.
+ */
 export function fittingValue(prng: Prng, schema: Schema, options: ObjectOptions, depth = 0): unknown {
   const { $ref } = schema;
   if ($ref !== undefined) {

@@ -12,7 +12,7 @@ import { idOf, type NodeRequest, type Served, type Stored } from './requests.ts'
 export interface Recording {
   readonly version: string;
   readonly served: readonly Served[];
-  /** HTTP status codes, by `idOf`. */
+  /** The HTTP status code of each request, keyed by `idOf(request)`. */
   readonly codes: Readonly<Record<string, number>>;
 }
 

@@ -30,7 +30,7 @@ export function volumeSpec(variant: string, name: string): object {
   return { volumes: [{ name: 'v', [typeOf(variant)]: podSources(name)[variant] }] };
 }
 
-/** Fragments of a pod spec and its container that reference objects other than through a volume. */
+/** Returns fragments of a pod spec and its container that reference objects other than through a volume. */
 export function otherReferences(name: string): Record<string, [spec: object, container?: object]> {
   const env = (valueFrom: object) => ({ env: [{ name: 'A', valueFrom }] });
   return {

@@ -41,7 +41,9 @@ function token(stored: Stored, account: string, pod: string | undefined, audienc
   return { method: 'POST', path: core(`serviceaccounts/${account}/token`), body, about: `${pod} [${audiences}]` };
 }
 
-/** Requests that test which referenced objects a node may access, and which references a mirror pod may have. */
+/**
+ * Returns requests that test which referenced objects a node may access, and which references a mirror pod may have.
+ */
 function ofVolumes(stored: Stored): NodeRequest[] {
   const inPods = [...Object.keys(podSources('')), ...Object.keys(otherReferences(''))];
   const names = sides.flatMap((side) => [
@@ -108,7 +110,7 @@ function bodyOf(subresource: string, name: string): object | undefined {
   }[subresource];
 }
 
-/** Requests that test the rules that depend on the request body. */
+/** Returns requests that test the rules that depend on the request body. */
 function ofContents(stored: Stored): NodeRequest[] {
   const label = (key: string) => ({ metadata: { labels: { [key]: 'x' } } });
   const owned = { metadata: { ownerReferences: [reference(stored, core('pods'), 'Pod', 'other')] } };

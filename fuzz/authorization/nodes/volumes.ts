@@ -5,7 +5,8 @@
 type Source = Record<string, unknown>;
 
 /**
- * The sources that both pods and PersistentVolumes support. In a PersistentVolume, `secretRef` includes a namespace.
+ * Returns the sources that both pods and PersistentVolumes support. In a PersistentVolume, `secretRef` includes a
+ * namespace.
  */
 function sharedSources(name: string, secretRef: object): Record<string, Source> {
   return {
