@@ -128,7 +128,7 @@ function attributesOf(cell: Cell | UrlCell) {
   return { verb, resource: { group, version: '*', resource }, subresource, namespace, path: '' };
 }
 
-it('access reviews return the same status and reason as kube-apiserver', async () => {
+it('access reviews return the same status and reason as kube-apiserver, except for one deliberate difference', async () => {
   const differences: object[] = [];
   for (const { ask, status } of table.explicit) {
     const { subject, url, ...resourceAttributes } = ask;

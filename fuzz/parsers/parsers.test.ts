@@ -34,7 +34,7 @@ test('a small compressed log message cannot unpack into millions of objects', as
   expect(() => [...message!.entries]).toThrow('bytes of memory');
 });
 
-test.each(['crash', 'hang', 'memory', 'growth'])('the supervisor reports: %s', async (kind) => {
+test.each(['crash', 'hang', 'memory', 'growth'])('the supervisor reports a finding of kind %s', async (kind) => {
   const module = `${new URL('./testing/faulty.ts', import.meta.url).href}?${kind}`;
   const limits = { maxMemoryMib: 96, maxGrowthMib: 4, hangMs: kind === 'hang' ? 200 : 60_000 };
   const { findings } = await supervise({ module, seed: 7, maxCases: 10, durationMs: 60_000, ...limits });

@@ -44,7 +44,7 @@ test('the test objects cover every volume type in the schemas', () => {
  */
 const isRefusal = (code: number) => code === 403 || code === 405;
 
-test(`a node's requests are refused and allowed as in Kubernetes ${real.version}`, async () => {
+test(`a node's requests are refused and allowed as in Kubernetes ${real.version}, with two documented differences`, async () => {
   const codes = await client.ask(requestsOf(real.served, stored));
   expect(Object.keys(codes)).toEqual(Object.keys(real.codes));
   const differences = Object.entries(codes)
