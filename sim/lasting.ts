@@ -55,7 +55,7 @@ export function failoverLimitMs({ fsyncMs, roundTripMs }: Pick<Lasting, 'fsyncMs
   return 1_000 + 10 * (fsyncMs + roundTripMs);
 }
 
-/** Returns the scenario with production settings and without any other faults. */
+/** Returns the scenario with production settings, and with no faults other than the lasting ones. */
 export function lastingScenario(drawn: Scenario, { replicas }: Lasting): Scenario {
   return {
     ...drawn,
@@ -86,7 +86,10 @@ export class LastingRun {
     this.#lasting = lasting;
   }
 
-  /** Returns the time from the fault until a new write has succeeded through every other member. */
+  /**
+   * Returns the time from the fault until a new write has succeeded through every member other than the struck leader.
+   * Returns undefined if there is only one member, or no leader to strike.
+   */
   run(): number | undefined {
     const world = this.#world;
     const { roundTripMs, strike, disks, replicas } = this.#lasting;

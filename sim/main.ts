@@ -97,7 +97,7 @@ async function runMany(first: number, count: number, failFast: boolean, blind: b
       `${(count / ((user + system) / 1e6)).toFixed(1)} seeds per second of one core`,
   );
   console.log(`  ${totalKeys.map((key) => `${key} ${totals[key]}`).join(', ')}`);
-  // A run is invalid if nothing happened in it, or if its checks do not work.
+  // A run is invalid if it had no operation, no election or no watch event, or if its checks do not work.
   if (totals.operations === 0 || totals.elections === 0 || totals.watched === 0) {
     console.log('INVALID: nothing was acknowledged, elected or watched');
     return 1;

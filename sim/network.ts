@@ -69,7 +69,10 @@ export class Network {
     this.blackHole = 0;
   }
 
-  /** `reliable` marks a message on its own stream. It may be lost, but is never duplicated. */
+  /**
+   * Delivers a message, unless it is lost. A `reliable` message has its own stream: it may be lost, but is never
+   * duplicated.
+   */
   deliver(from: number, to: number, reliable: boolean, arrive: () => void): void {
     const { dropProbability, duplicateProbability } = this.faults;
     if (this.isCut(from, to) || (dropProbability > 0 && this.#prng.chance(dropProbability))) return;

@@ -14,7 +14,7 @@ export interface WorkerOptions {
 export interface Task {
   readonly seeds: readonly number[];
   readonly options: RunOptions;
-  /** End the task at the first seed that fails. */
+  /** Whether to end the task at the first seed that fails. */
   readonly stopAtFailure: boolean;
 }
 

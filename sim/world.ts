@@ -173,7 +173,10 @@ export class World implements Judge {
     return ++this.#epochs;
   }
 
-  /** The new epoch is not simulated. The run only checks that the old epoch does not continue. */
+  /**
+   * Records that a member begins a new epoch alone. The new epoch is not simulated: the run only checks that the old
+   * epoch does not continue.
+   */
   epochBegins({ id }: Member, epoch: number): void {
     if (this.#begun)
       this.attempt(() =>
@@ -306,7 +309,10 @@ export class World implements Judge {
     this.#linearizable();
   }
 
-  /** Returns false if `until` did not become true in time. */
+  /**
+   * Runs the simulation for `durationMs`, or until `until` becomes true or the run fails. Returns false if `until` is
+   * given and did not become true in time.
+   */
   runFor(durationMs: number, until?: () => boolean): boolean {
     const endMs = this.events.nowMs + durationMs;
     while (this.events.step(endMs)) {
@@ -491,7 +497,7 @@ function putsOf(input: Input): readonly string[] {
   return steps.flatMap((step) => (step.type === 'put' ? [step.value] : []));
 }
 
-/** Must be called directly from the event loop (see runtime/globals.ts). */
+/** Runs one seed. Must be called directly from the event loop (see runtime/globals.ts). */
 export function runSeed(seed: number, options?: RunOptions): RunResult {
   return new World(seed, options).run();
 }

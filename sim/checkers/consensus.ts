@@ -111,7 +111,10 @@ export class ConsensusChecker {
     this.#excused.add(id);
   }
 
-  /** Records that the member lost its disk. The returned function restores the disk. */
+  /**
+   * Records that the member lost its disk. The returned function undoes that, for when the member gets the old disk
+   * back.
+   */
   lost(id: number): () => void {
     const votes = new Map<number, number>();
     for (const [term, byVoter] of this.#votes) {
@@ -131,7 +134,7 @@ export class ConsensusChecker {
     };
   }
 
-  /** Resets the member's observed log, because a restarted member has only what is on its disk. */
+  /** Forgets the member's observed log, because a restarted member has only what is on its disk. */
   started(id: number): void {
     this.#seen.delete(id);
   }

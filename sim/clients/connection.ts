@@ -12,7 +12,7 @@ export type Answer<T> =
   | { readonly type: 'refused' }
   | { readonly type: 'unknown' };
 
-/** `work` runs in the member's API thread. `answered` is called once. */
+/** Runs `work` in the member's API thread, and calls `answered` exactly once with the outcome. */
 export function call<T>(
   world: World,
   member: Member,

@@ -98,7 +98,7 @@ export class LeaseHolder {
 
   #attach(id: bigint): void {
     const world = this.#world;
-    // The shared key `lease` moves from one lease to the next.
+    // Sometimes uses the shared key `lease`, which thus moves from one lease to another.
     const key = world.prng.chance(0.4) ? 'lease' : `lease${id}`;
     const success = [{ type: 'put', key, value: Buffer.from('held'), leaseId: id } as const];
     call(
@@ -113,7 +113,7 @@ export class LeaseHolder {
   #renew(id: bigint): void {
     const world = this.#world;
     const { prng } = world;
-    // Abandons this lease and grants a new one.
+    // Sometimes abandons this lease and grants a new one.
     if (prng.chance(0.15)) {
       this.#later(prng.integer(1, 500), () => this.#grant());
       return;

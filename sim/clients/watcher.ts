@@ -94,8 +94,8 @@ export class Watcher {
           },
         );
         this.#open = { watch, member, life };
-        // Cancels some watches immediately, and the others after a while. The watcher then reconnects to a random
-        // member.
+        // While faults are injected, cancels some watches immediately and the others after a while. The watcher then
+        // reconnects to a random member.
         if (this.#world.faults && prng.chance(0.15)) {
           watch.cancel();
           again(prng.integer(1, 20));

@@ -49,8 +49,8 @@ export async function runCloud(seed: number): Promise<CloudRun> {
   };
 
   /**
-   * Starts the cloud controllers as a new leader. After the returned controller is aborted, that leader's patches and
-   * deletes are rejected.
+   * Starts the cloud controllers as a new leader. After the returned AbortController is aborted, that leader's patches
+   * and deletes are rejected.
    */
   const lead = (): AbortController => {
     const end = new AbortController();

@@ -123,7 +123,7 @@ export class SimulatedCloud implements CloudProvider {
     this.isBlind = false;
   }
 
-  /** Returns the machine's state, which may be stale, or occasionally no result. */
+  /** Returns the machine's state, which may be stale. Occasionally returns undefined instead. */
   #tell({ name }: NodeIdentity): Machine | undefined {
     if (this.#happens(0.05)) return undefined;
     const machine = this.machineOf.get(name);

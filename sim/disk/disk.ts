@@ -130,7 +130,10 @@ export class Disk {
     return copy;
   }
 
-  /** Flips a bit in one entry, or overwrites an entry with the next one. Returns a description for the trace. */
+  /**
+   * Flips a bit in one log entry, or overwrites an entry with the next one. Returns a description for the trace, or
+   * undefined if there are fewer than two entries.
+   */
   damage(prng: Prng, kind: 'bit-rot' | 'misdirected-write'): string | undefined {
     const entries = [...this.#durable.keys()].filter((key) => key.startsWith('e')).sort();
     if (entries.length < 2) return undefined;

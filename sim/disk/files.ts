@@ -9,7 +9,7 @@ class NotFound extends Error {
   readonly code = 'ENOENT';
 }
 
-/** A sync takes the disk's latency. Other operations only reach the page cache. */
+/** Waits for the disk's latency, then calls `finish` and resolves. */
 function synced(lane: Lane, disk: Disk, finish: () => void): Promise<void> {
   return new Promise((resolve) => {
     lane.at(disk.delayMs, () => {

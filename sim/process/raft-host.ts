@@ -35,7 +35,7 @@ export class RaftHost {
    * streams.
    */
   readonly #callers = new WeakMap<RaftHost, number>();
-  /** This member's identity when the process started. */
+  /** This member's identity at the time when its process started. */
   readonly #self: RaftPeer;
 
   constructor(member: Member, port: Port) {
@@ -76,7 +76,7 @@ export class RaftHost {
     this.#events?.onReceived(from, { messages: [], forwards: [], refusals: [], ...received });
   }
 
-  /** A new process opens a stream to each running peer, and the two exchange their `certainty`. */
+  /** Simulates the stream that a new process opens to a peer, over which the two exchange their Raft `certainty`. */
   #introduce(other: number): void {
     const { world, id, lane } = this.#member.raftSide;
     const peer = world.member(other)!;
@@ -124,7 +124,8 @@ export class RaftHost {
           consensus.sent(id, message, world.member(to)?.life?.thread.loop?.core);
           nemesis.sent(this.#member, message);
         }
-        // Messages of one batch arrive together, unless the network reorders messages.
+        // An MTU black hole drops the append messages. The other messages of one batch arrive together, unless the
+        // network reorders messages.
         const passing = network.losesBulk(id, to) ? messages.filter(({ type }) => type !== 'append') : messages;
         if (passing.length === 0) return;
         const parts = scenario.network.reorders ? passing.map((message) => [message]) : [passing];

@@ -55,7 +55,10 @@ export function installHooks(patches: readonly Patch[] = [], standIns = storageS
   });
 }
 
-/** @throws Error if a text to replace does not occur exactly once. */
+/**
+ * Returns the source with the patches applied.
+ * @throws Error if a text to replace does not occur exactly once.
+ */
 export function applyPatches(patches: readonly Patch[], source: string): string {
   let result = source;
   for (const { file, find, replace } of patches) {

@@ -30,7 +30,7 @@ let current: Lane | undefined;
  */
 const roundingMs = 1e-6;
 
-/** Immediates beyond this number wait for the next turn, so that a loop of immediates cannot stop time. */
+/** Once this many immediates are queued, further ones wait for the next turn. */
 const maxImmediates = 100;
 
 /** Returns the lane that is currently running, or undefined if none is. */

@@ -203,7 +203,8 @@ export class Agent {
       this.#needsVolume = false;
     };
     /**
-     * Continues in the same process. The process may have been paused, so the deadline and the lease are checked again.
+     * Runs the next step if the process is still the same. The process may have been paused, so the deadline and the
+     * lease are checked again.
      */
     const next = (run: () => void) =>
       this.#receive(master, () =>

@@ -14,7 +14,7 @@ export interface State {
   readonly attachments: readonly VolumeAttachment[];
 }
 
-/** Returns undefined if a precondition fails, in which case nothing is written. */
+/** Computes the next state. Returns undefined if a precondition fails, in which case nothing is written. */
 export type Change = (state: State) => State | undefined;
 
 export const masterCount = 3;
@@ -121,7 +121,8 @@ export class Masters {
   }
 
   /**
-   * A linearizable read: the state is at least as new as it was at the call. `done` is never called without a quorum.
+   * Performs a linearizable read: the state is at least as new as it was at the call. `done` is never called without a
+   * quorum.
    */
   read(from: number, done: (state: State) => void): void {
     if (this.readsAtOnce) {

@@ -24,11 +24,18 @@ export interface RunResult {
 
 const names = ['a', 'b', 'c'];
 const troubledMs = 200_000;
-/** The promised maximum failover time, and the time that the cluster gets to settle before failover is measured. */
+/**
+ * `promiseMs` is the promised maximum failover time. `settleMs` is the time that the cluster gets to settle before
+ * failover is measured.
+ */
 const promiseMs = 60_000;
 const settleMs = 90_000;
 
-/** @throws Error if the volume is mounted on two nodes, or does not move in time */
+/**
+ * Runs the model with one seed.
+ * @throws Error if the volume is mounted on two nodes, is mounted nowhere after all faults have healed, or does not
+ * move in time
+ */
 export function runSeed(seed: number, mistakes: Mistakes = {}): RunResult {
   const queue = new EventQueue();
   const prng = new Prng(seed);

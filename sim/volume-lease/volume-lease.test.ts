@@ -15,8 +15,8 @@ test('a seed gives the same run every time', () => {
 });
 
 /**
- * Each injected bug, with the first seed that detects it. If the model changes, the search below continues to later
- * seeds.
+ * Each injected bug, with the seed at which the search for it starts. If that seed does not detect the bug, the search
+ * continues with later seeds.
  */
 const mistakes: [keyof Mistakes, number][] = [
   ['hasNoMargin', 785],
