@@ -30,7 +30,10 @@ function isBreakable(comment: string): boolean {
   return !directive.test(content) && /\s/.test(content);
 }
 
-/** Arguments limit the check to these files or directories, relative to the repository. */
+/**
+ * Runs the check and returns the exit code. `paths` limits it to these files or directories, relative to the
+ * repository.
+ */
 function main(paths: readonly string[]): number {
   const root = resolve(import.meta.dirname, '..');
   const listing = ['ls-files', '-z', '--cached', '--others', '--exclude-standard', '--', ...paths];

@@ -1,6 +1,6 @@
 /**
  * A rename without a sync can leave an empty or missing file after a power cut, so `src` must rename only through
- * durable-file.ts.
+ * durable-file.ts, apart from the exceptions below.
  */
 import { globSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';

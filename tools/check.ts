@@ -1,6 +1,6 @@
 /**
- * Runs all static checks: format and lint, types, contracts and import direction. It continues after a failure, so that
- * all are reported.
+ * Runs all static checks, such as format and lint, types, contracts, documentation links and import direction. It
+ * continues after a failure, so that all failures are reported.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';

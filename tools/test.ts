@@ -1,6 +1,6 @@
 /**
- * `./trimast test`: runs the static checks, the unit tests and the end-to-end tests, in that order. A failed check
- * ends the run. The last line is always `N passed, N failed, N skipped`.
+ * `./trimast test`: runs the static checks, the unit tests and the end-to-end tests, in that order. A failed check ends
+ * the run. The last line of a run is `N passed, N failed, N skipped`.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';

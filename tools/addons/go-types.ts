@@ -58,7 +58,7 @@ export class GoTypes {
     this.#start = this.#symbol('runtime.types');
   }
 
-  /** The struct types whose name, such as `v1alpha1.IngressRoute`, is among `names`. */
+  /** Returns the struct types whose name, such as `v1alpha1.IngressRoute`, is among `names`. */
   findStructs(names: readonly string[]): Map<string, number> {
     const found = new Map<string, number>();
     const end = this.#symbol('runtime.etypes');

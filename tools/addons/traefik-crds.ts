@@ -3,8 +3,8 @@
  *
  *   node tools/addons/traefik-crds.ts PROGRAM
  *
- * The schemas have the fields and types that this Traefik decodes. They matter for availability: one stored object
- * that Traefik cannot decode makes its list of that kind fail, for all namespaces.
+ * The schemas have the fields and types that this Traefik decodes. They matter for availability: one stored object that
+ * Traefik cannot decode makes Traefik's list of that kind fail, for all namespaces.
  */
 import { writeFileSync } from 'node:fs';
 import { GoTypes, goKinds } from './go-types.ts';

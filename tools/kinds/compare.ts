@@ -1,4 +1,4 @@
-/** Describes the differences between two releases, as Markdown. Pure. */
+/** Describes the differences between two releases, as Markdown. It has no side effects. */
 import { type Gate, isStable, type Resource } from './read-resources.ts';
 import type { Schema, Schemas } from './read-schemas.ts';
 

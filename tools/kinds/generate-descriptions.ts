@@ -1,4 +1,4 @@
-/** Rewrites only the descriptions for `kubectl explain`. `generate.ts` also does that. */
+/** Rewrites only the descriptions for `kubectl explain`. `generate.ts` writes them too, with everything else. */
 import { readGenerated } from './files.ts';
 import { openRelease } from './release.ts';
 import { writeDescriptions } from './write-descriptions.ts';

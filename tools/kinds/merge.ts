@@ -1,6 +1,6 @@
 /**
  * Merges a Kubernetes release into the schemas that Trimast already serves. Types and fields that upstream removed are
- * kept, because stored objects and released gRPC clients still have them. Pure.
+ * kept, because stored objects and released gRPC clients still have them. It has no side effects.
  */
 import type { Generated } from './files.ts';
 import type { Messages } from './read-messages.ts';
@@ -13,7 +13,10 @@ export interface Upstream {
   readonly messages: Messages;
 }
 
-/** @throws Error if the release changes the wire format of a served field */
+/**
+ * Returns the served schemas and messages with the release merged in.
+ * @throws Error if the release changes the wire format of a served field
+ */
 export function mergeRelease(served: Generated, upstream: Upstream): Generated {
   const schemas = { ...served.schemas, ...upstream.schemas };
   const added = { ...served.release.addedFields[upstream.minor] };

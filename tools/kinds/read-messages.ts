@@ -119,7 +119,7 @@ function parseFields(body: string): GoField[] {
   return fields;
 }
 
-/** `[json name, type, flags]`; see messages.ts. */
+/** Returns the field as `[json name, type, flags]`; see src/api/codec/protobuf/messages.ts. */
 function render(owner: GoType, field: GoField): [string, string, string] {
   const { type, flags } = resolve(owner, field.goType);
   return [field.jsonName, type, flags + (field.inline ? 'i' : '')];

@@ -43,7 +43,7 @@ export function isStable({ groupVersion }: Resource): boolean {
   return /(^|\/)v\d+$/.test(groupVersion);
 }
 
-/** The state of each gate in this release. */
+/** Returns the state of each feature gate in this release. */
 export function readGates(release: Release): Record<string, Gate> {
   const file = join(release.module('kubernetes'), 'test/compatibility_lifecycle/reference/versioned_feature_list.yaml');
   const list: { name: string; versionedSpecs: (Gate & { version: string })[] }[] = parse(readFileSync(file, 'utf8'));

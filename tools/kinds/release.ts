@@ -16,7 +16,10 @@ export interface Release {
   module(name: 'kubernetes' | (typeof apiModules)[number]): string;
 }
 
-/** @throws Error if `text` is not a full release number */
+/**
+ * Parses a release number. Its modules are downloaded on first use.
+ * @throws Error if `text` is not a full release number
+ */
 export function openRelease(text: string): Release {
   const match = /^v?(1\.(\d+)(\.\d+(?:-(?:alpha|beta|rc)\.\d+)?))$/.exec(text);
   if (!match) throw new Error(`${JSON.stringify(text)} is not a Kubernetes release: write it as 1.37.3 or 1.38.0-rc.0`);

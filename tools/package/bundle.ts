@@ -22,7 +22,10 @@ const entries = ['src/cli/main.ts', 'src/cli/member-main.ts'];
 /** Files that are read at run time. */
 const data = ['src/api/generated/descriptions.json', 'src/chaos/shims/*.c'];
 
-/** Replaces the contents of `folder`. `version` overrides the version in the repository's package.json. */
+/**
+ * Writes the bundled program into `folder`, replacing its contents. `version` overrides the version in the repository's
+ * package.json.
+ */
 export async function bundleProgram(folder: string, version?: string): Promise<void> {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });

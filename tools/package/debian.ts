@@ -49,7 +49,7 @@ export const recommends = [
 const needrestartFile = '/etc/needrestart/conf.d/trimast.conf';
 
 /**
- * `program` is the output of `makeProgramFolder`.
+ * Builds the Debian package as `file`. `program` is the output of `makeProgramFolder`.
  *
  * @throws Error if dpkg-deb is missing or fails
  */

@@ -46,7 +46,7 @@ const runConfig = {
 };
 
 /**
- * `program` is the output of `makeProgramFolder`.
+ * Builds the image archive as `file`. `program` is the output of `makeProgramFolder`.
  *
  * @throws Error without mmdebstrap or a Debian mirror
  */

@@ -4,7 +4,7 @@
  *   trimast         the launcher
  *   dist            the bundled program (bundle.ts) with RocksDB
  *   node/bin/node   Node.js
- *   examples, LICENSE, README.md
+ *   examples, docs, LICENSE, README.md, CHANGELOG.md
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
@@ -31,7 +31,11 @@ export function installProgram(program: string, root: string): void {
   symlinkSync('../lib/trimast/trimast', join(root, 'usr/bin/trimast'));
 }
 
-/** @throws Error if npm has no native code for the architecture, or that code would not run on RHEL 9 */
+/**
+ * Builds the program directory as `folder`, replacing its contents.
+ *
+ * @throws Error if npm has no native code for the architecture, or that code would not run on RHEL 9
+ */
 export async function makeProgramFolder(folder: string, architecture: Architecture, version: string): Promise<void> {
   rmSync(folder, { recursive: true, force: true });
   const built = join(folder, 'dist');

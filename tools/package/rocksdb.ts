@@ -12,7 +12,7 @@ const machineCode = 'rocksdb-js.node';
 const notice = `${machineCode} was changed: it binds std::condition_variable::wait at version GLIBCXX_3.4.11.\n`;
 
 /**
- * `modules` is the package's node_modules.
+ * Writes the binding into `modules`, the package's node_modules directory.
  *
  * @throws Error if the native code would not run on RHEL 9
  */

@@ -37,7 +37,7 @@ export function rpmVersion(version: string): string {
 }
 
 /**
- * `program` is the output of `makeProgramFolder`.
+ * Builds the RPM as `file`. `program` is the output of `makeProgramFolder`.
  *
  * @throws Error if rpmbuild is missing or fails
  */

@@ -20,7 +20,11 @@ interface NeededVersion {
   readonly symbols: readonly string[];
 }
 
-/** @throws Error that names each version that RHEL 9 lacks, with its symbols */
+/**
+ * Checks that the ELF file needs only symbol versions that RHEL 9 has.
+ *
+ * @throws Error that names each missing version, with its symbols
+ */
 export function checkSymbolVersions(elf: Buffer, file: string): void {
   const missing = neededVersions(elf).filter(({ name }) => !isInBaseline(name));
   if (missing.length === 0) return;

@@ -1,4 +1,4 @@
-/** A software bill of materials in CycloneDX 1.6. Pure. */
+/** A software bill of materials in CycloneDX 1.6. The functions have no side effects. */
 
 export interface Dependency {
   readonly name: string;

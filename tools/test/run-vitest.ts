@@ -6,7 +6,10 @@ import { join } from 'node:path';
 import { root } from './files.ts';
 import { emptyResult, type FileResult } from './results.ts';
 
-/** A file without a result counts as a failure, and so does an exit code that no result explains. */
+/**
+ * Runs the files and returns their results. A file without a result counts as a failure, and so does an exit code that
+ * no result explains.
+ */
 export function runVitest(title: string, options: readonly string[], files: readonly string[]): FileResult[] {
   if (files.length === 0) return [];
   console.log(`\n== ${title}: ${files.length} files, starting at ${Math.round(process.uptime())} s`);
