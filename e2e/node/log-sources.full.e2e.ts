@@ -109,7 +109,7 @@ test('Events, the audit log, node files and received records are delivered', asy
   expect(new Set(ids).size).toBe(ids.length);
 }, 240_000);
 
-test('logs of deleted pods can be read by name, and merged in order with other logs', async () => {
+test('logs of deleted pods can be read by name, and by selector together with the logs of existing pods', async () => {
   await cluster.kubectl('create -f -', pod('first', 'echo one; sleep 2; echo three'));
   await cluster.kubectl('create -f -', pod('second', 'sleep 1; echo two'));
   const over = '--for=jsonpath={.status.phase}=Succeeded';
