@@ -89,7 +89,7 @@ export function createAuditor(config: AuditConfig, clock: Clock, logger: Logger)
   const sinks: AuditSink[] = [];
   if (config.log) sinks.push(new AuditLogFile(config.log, logger));
   if (config.webhook) sinks.push(new AuditWebhook(config.webhook, clock, logger));
-  if (sinks.length === 0) throw new Error('audit: name a log or a webhook to receive the events');
+  if (sinks.length === 0) throw new Error('audit: set "log" or "webhook", so that the events have a destination');
   return new Auditor(policy, sinks, clock);
 }
 
