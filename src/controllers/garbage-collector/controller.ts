@@ -1,9 +1,9 @@
 /**
  * Deletes objects whose owners are gone, and carries out foreground and orphaning deletion.
  *
- * Both follow `runtime/evidence.ts`. An owner is absent only when the API server confirms it for the owner's full
- * identity. A finalizer is removed only after every resource was searched for dependents as of the deletion. Every
- * write is conditional on UID and resourceVersion.
+ * Both tasks follow the rules in `runtime/evidence.ts`. An owner is absent only when the API server confirms its
+ * absence for the owner's full identity. The orphan finalizer is removed only after every resource was searched for
+ * dependents as of the deletion. Every write is conditional on UID and resourceVersion.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -27,8 +27,8 @@ import { type GarbageAction, hasCollectorFinalizer, isWaiting, type OwnerState, 
 
 const workers = 32;
 /**
- * The size of the cache of absent owners, keyed by full identity, which is never reused. The oldest entry is evicted
- * first.
+ * The maximum number of absent owners that are remembered. They are keyed by full identity, which is never reused. The
+ * oldest entry is evicted first.
  */
 const maxAbsentOwners = 5_000;
 /** The recheck interval for an object whose owner or dependents are not cached. */

@@ -28,7 +28,10 @@ export class ObjectGraph {
     for (const resource of resources) this.add(resource);
   }
 
-  /** Informers of built-in kinds are shared with other controllers. For custom resources, only metadata is cached. */
+  /**
+   * Starts watching a resource. Informers of built-in kinds are shared with other controllers. For custom resources,
+   * only metadata is cached.
+   */
   add(resource: DeletableResource, isCustom = false): Informer<TypedObject> {
     const { informers } = this.#context;
     const informer = isCustom

@@ -21,7 +21,10 @@ const workers = 8;
  * resources.
  */
 const retryMs = 30_000;
-/** The number of objects read per resource to report remaining finalizers. */
+/**
+ * The maximum number of objects read per resource. It caps the counts of remaining objects and finalizers in the
+ * conditions.
+ */
 const sampleSize = 100;
 
 export interface NamespaceControllerOptions {

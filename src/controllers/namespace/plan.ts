@@ -22,7 +22,7 @@ export interface NamespaceObservation {
 }
 
 export interface NamespacePlan {
-  /** Undefined when no condition changes. */
+  /** The new conditions, or undefined if none changes. */
   readonly conditions: NamespaceCondition[] | undefined;
   /** The namespace without the `kubernetes` finalizer, or undefined while contents or failures remain. */
   readonly finalized: Namespace | undefined;

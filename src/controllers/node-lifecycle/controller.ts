@@ -28,7 +28,7 @@ import { evictsPods } from './taints.ts';
 
 export interface NodeLifecycleOptions {
   readonly lastSeen: LastSeen;
-  /** How long a node may be silent before it is considered lost. Default 10,000. */
+  /** How long a node may be silent before it is considered lost. Defaults to 10 s. */
   readonly graceMs?: number | undefined;
   /**
    * Replaces the default toleration of unhealthy nodes (300 s), and caps other timed ones. If absent, the pods'

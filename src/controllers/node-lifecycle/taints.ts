@@ -86,7 +86,8 @@ export function evictionTimeMs(
     if (taint.effect !== 'NoExecute') continue;
     const tolerations = (pod.spec?.tolerations ?? []).filter((toleration) => tolerates(toleration, taint));
     const [first] = tolerations;
-    // Kubernetes uses the first matching toleration, so a later one must not limit an unlimited one.
+    // Never evict for this taint if the first matching toleration has no limit. Kubernetes uses the first match, so
+    // later ones must not limit it.
     if (first && first.tolerationSeconds === undefined) continue;
     const addedMs = Math.max(taint.timeAdded ? Date.parse(taint.timeAdded) : nowMs, arrivalMs(pod));
     const isCapped = capMs !== undefined && (taint.key === notReadyTaint || taint.key === unreachableTaint);
