@@ -58,7 +58,7 @@ describe('planBudget', () => {
     expect(planBudget(view).status).toMatchObject({ disruptionsAllowed: 0, expectedPods: 0 });
   });
 
-  it('counts an evicted pod as disrupted for two minutes or until it is deleted', () => {
+  it('counts an evicted pod as disrupted for two minutes, or until its deletion begins', () => {
     const since = timestamp(nowMs - 30_000);
     const late = timestamp(nowMs - deletionTimeoutMs);
     const disruptedPods = { a: since, b: late, gone: since, c: since };
@@ -196,7 +196,7 @@ describe('disruptionController', () => {
     expect(budget()?.status).toMatchObject({ disruptedPods, currentHealthy: 1, disruptionsAllowed: 0 });
   });
 
-  it('withdraws a DisruptionTarget condition that no deletion followed', async () => {
+  it('withdraws a DisruptionTarget condition after two minutes if the pod is still active, unless the kubelet set it', async () => {
     const mark = (pod: Pod, reason: string) => {
       const condition = { type: 'DisruptionTarget', status: 'True', reason };
       const conditions = [{ ...condition, lastTransitionTime: timestamp(clock.nowMs()) }];

@@ -284,7 +284,7 @@ describe('a NoExecute taint without timeAdded', () => {
     expect(evicted()).toEqual(['n0', 'late']);
   });
 
-  it('evicts each pod when its first toleration for any of the taints expires', async () => {
+  it('evicts a pod as soon as it does not, or no longer, tolerate one of several taints', async () => {
     const other = { key: 'other', effect: 'NoExecute' };
     addPod('partly', 'n0', { key: 'repair', operator: 'Exists' });
     addPod('briefly', 'n0', { key: 'repair', operator: 'Exists' }, { ...forSeconds(5), key: 'other' });

@@ -133,7 +133,7 @@ describe('evictionTimeMs', () => {
     ['tolerates for ever, capped', tolerating({ operator: 'Exists' }), 5_000, undefined],
     ['tolerates another taint', tolerating({ key: 'x', operator: 'Exists' }), undefined, nowMs],
     ['two tolerations, the shorter counts', tolerating(forSeconds(300), forSeconds(10)), undefined, 70_000],
-  ])('is correct for a pod that %s', (_, pod, capMs, expected) => {
+  ])('returns the eviction time of a pod that %s', (_, pod, capMs, expected) => {
     expect(evictionTimeMs(pod, [taint], capMs, nowMs)).toBe(expected);
   });
 
