@@ -88,7 +88,7 @@ export function namespaceController(context: ControllerContext, options: Namespa
       await gone(finalize(plan.finalized, plan.conditions));
       finalized.set(name, uid);
     } else if (plan.conditions) await loop.writeStatus(namespace, { ...namespace.status, conditions: plan.conditions });
-    if (failures.length > 0) throw new Error(`namespace "${name}" is not empty yet: ${failures.join(', ')}`);
+    if (failures.length > 0) throw new Error(`cannot finish deleting namespace "${name}": ${failures.join(', ')}`);
     return plan.finalized ? undefined : { requeueAfterMs: retryMs };
   }
 

@@ -53,11 +53,11 @@ const paceEvents = {
   paused: {
     reason: 'EvictionsPaused',
     message:
-      'Pods are not evicted from this node while most nodes are unhealthy. Their tolerations restart afterwards.',
+      'Evictions from this node are paused, because too many nodes in its zone or in the cluster are unhealthy. The not-ready and unreachable tolerations of its pods restart afterwards.',
   },
   slowed: {
     reason: 'EvictionsSlowed',
-    message: `Most nodes are unhealthy, so pods are evicted from only one node every ${slowedIntervalMs / 1000} s.`,
+    message: `Most nodes in this node's zone are unhealthy, so evictions start on only one of them every ${slowedIntervalMs / 1000} s.`,
   },
 } as const;
 
@@ -224,7 +224,7 @@ export function nodeLifecycleController(
       return;
     }
     reportedPaces.set(name, pace);
-    context.logger.warn({ node: name }, `evictions ${pace}: most nodes are unhealthy`);
+    context.logger.warn({ node: name }, `evictions ${pace}: too many nodes are unhealthy`);
     loop.recorder.record(node, 'Warning', paceEvents[pace].reason, paceEvents[pace].message);
   }
 
