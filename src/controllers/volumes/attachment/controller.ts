@@ -9,6 +9,8 @@ import { isReason } from '../../../api/status.ts';
 import { resources } from '../../../api/types.ts';
 import { volumeInUse } from '../../../api/volume-binding/attachment.ts';
 import type { ReconcileResult } from '../../../client/work-queue.ts';
+import { evictOldest } from '../../../lib/cache/evict-oldest.ts';
+import { wasLost } from '../../pod-gc/plan.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
 import { gone } from '../../runtime/gone.ts';
@@ -20,6 +22,7 @@ import { type AttachmentPlan, type AttachmentWorld, planAttachments } from './pl
 import { savedWaitMs, saveIntervalMs, waitAnnotation, waitToSave } from './saved-waits.ts';
 
 const workers = 8;
+const maxDeletedLost = 5_000;
 
 export function volumeAttachmentController(context: ControllerContext): Runnable {
   const { client, clock } = context;
@@ -46,9 +49,19 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
   const drivers = loop.watches<CSIDriver>(resources.csiDrivers, ({ object }) =>
     loop.objects.byIndex('driver', object.metadata!.name!),
   );
-  const nodes = loop.watches<Node>(resources.nodes, (change) =>
-    releasedBy(change).flatMap((name) => loop.objects.byIndex('inUseAs', name)),
-  );
+  attachments.addIndexer('node', ({ spec }) => [spec.nodeName]);
+  /** Nodes that this leader saw deleted while they were lost. An entry only skips a wait. */
+  const deletedLost = new Set<string>();
+  const nodes = loop.watches<Node>(resources.nodes, (change) => {
+    const { object, old, isGone } = change;
+    if (old && !isGone && old.metadata?.uid === object.metadata?.uid)
+      return releasedBy(change).flatMap((name) => loop.objects.byIndex('inUseAs', name));
+    const name = object.metadata!.name!;
+    if (isGone && wasLost(object)) deletedLost.add(name);
+    else deletedLost.delete(name);
+    evictOldest(deletedLost, maxDeletedLost);
+    return attachments.byIndex('node', name).map(({ spec }) => spec.source.persistentVolumeName);
+  });
   const writes = new PendingWrites(attachments);
   loop.awaits(writes);
   /** By volume and node: the time since which no pod on that node has needed the volume. */
@@ -71,6 +84,7 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
       pods: isAttachable ? usersOf(volume) : [],
       attachments: own,
       node: (node) => nodes.get(node),
+      mayStillRun: (node) => !deletedLost.has(node),
       nowMs,
       unwantedSinceMs: (node) => since.get(node),
     });
@@ -108,7 +122,7 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
   async function saveWait(volume: string, attachment: VolumeAttachment, nowMs: number): Promise<void> {
     const { name = '', uid } = attachment.metadata!;
     const node = nodes.get(attachment.spec.nodeName);
-    const sinceMs = node && !isReady(node) ? unwanted.get(volume)?.get(attachment.spec.nodeName) : undefined;
+    const sinceMs = !node || !isReady(node) ? unwanted.get(volume)?.get(attachment.spec.nodeName) : undefined;
     const value = waitToSave(attachment, sinceMs === undefined ? undefined : nowMs - sinceMs);
     if (value === undefined || isDeleting(attachment)) return;
     const patch = { metadata: { uid, annotations: { [waitAnnotation]: value } } };

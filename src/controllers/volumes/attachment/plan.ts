@@ -6,7 +6,7 @@ import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.t
 import { attachmentName, volumeInUse } from '../../../api/volume-binding/attachment.ts';
 import { isFinished } from '../../shared/pods.ts';
 
-/** How long an unready node may keep a volume that none of its pods needs, as in Kubernetes. */
+/** How long an unready or deleted node may keep a volume that none of its pods needs, as in Kubernetes. */
 export const forceAfterMs = 6 * 60_000;
 const outOfService = 'node.kubernetes.io/out-of-service';
 
@@ -16,6 +16,8 @@ export interface AttachmentWorld {
   /** The VolumeAttachments of this volume. */
   readonly attachments: readonly VolumeAttachment[];
   readonly node: (name: string) => Node | undefined;
+  /** Whether the machine of a deleted Node may still run, and so may have the volume mounted. Default false. */
+  readonly mayStillRun?: (node: string) => boolean;
   readonly nowMs: number;
   /** Returns since when no pod on the node has needed the volume. Undefined means since now. */
   readonly unwantedSinceMs: (node: string) => number | undefined;
@@ -56,13 +58,15 @@ export function planAttachments(volume: PersistentVolume, world: AttachmentWorld
 /** Returns how long to wait before detaching, or 0 if it is safe now. */
 function detachWaitMs(volume: PersistentVolume, { spec }: VolumeAttachment, world: AttachmentWorld): number {
   const node = world.node(spec.nodeName);
-  if (!node || node.spec?.taints?.some(({ key }) => key === outOfService)) return 0;
   const { nowMs } = world;
+  const leftMs = Math.max(0, (world.unwantedSinceMs(spec.nodeName) ?? nowMs) + forceAfterMs - nowMs);
+  // Without a Node, the agent cannot report that it has unmounted the volume.
+  if (!node) return world.mayStillRun?.(spec.nodeName) ? leftMs : 0;
+  if (node.spec?.taints?.some(({ key }) => key === outOfService)) return 0;
   if (node.status?.volumesInUse?.includes(volumeInUse(volume.spec!.csi!))) {
     const isReady = node.status.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
     // A ready node releases the volume itself, so the timeout runs only for an unready node.
-    const sinceMs = isReady ? nowMs : (world.unwantedSinceMs(spec.nodeName) ?? nowMs);
-    return Math.max(0, sinceMs + forceAfterMs - nowMs);
+    return isReady ? forceAfterMs : leftMs;
   }
   // A node reports a volume in use before mounting it, so this one is not mounted.
   return 0;

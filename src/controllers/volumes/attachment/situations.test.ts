@@ -67,7 +67,8 @@ const outOfService = { taints: [{ key: 'node.kubernetes.io/out-of-service', effe
 
 it.each<[string, () => void, number, string[]]>([
   ['has unmounted it', () => client.seed(resources.nodes, nodeOf('a')), 0, ['b']],
-  ['is deleted', () => undefined, 0, ['b']],
+  ['was deleted before this leader began', () => undefined, 5, ['a']],
+  ['was deleted before this leader began', () => undefined, 7, ['b']],
   ['is Ready and has it mounted', () => mountOn('True'), 7, ['a']],
   ['is silent', () => mountOn('Unknown'), 5, ['a']],
   ['is silent', () => mountOn('Unknown'), 7, ['b']],
@@ -96,9 +97,33 @@ it.each([
   expect(nodes()).toEqual(expected);
 });
 
-it('detaches from a silent node although the leader changes every three minutes', async () => {
+it.each<['True' | 'Unknown', string[]]>([
+  ['True', ['a']],
+  ['Unknown', []],
+])('detaches at once from a Node deleted with Ready=%s only if it was lost', async (ready, expected) => {
   seedAttachment();
-  mountOn('Unknown');
+  mountOn(ready);
+  await lead();
+  client.remove(resources.nodes, { name: 'a' });
+  await client.idle(5);
+  expect(nodes()).toEqual(expected);
+});
+
+it('detaches as soon as a deleted Node registers again without the volume', async () => {
+  seedAttachment();
+  await lead();
+  expect(nodes()).toEqual(['a']);
+  client.seed(resources.nodes, nodeOf('a'));
+  await client.idle(5);
+  expect(nodes()).toEqual([]);
+});
+
+it.each<[string, () => void]>([
+  ['silent', () => mountOn('Unknown')],
+  ['deleted', () => undefined],
+])('detaches from a %s node although the leader changes every three minutes', async (_, prepare) => {
+  seedAttachment();
+  prepare();
   for (const expected of [['a'], ['a'], []]) {
     await lead();
     await pass(2.75);
