@@ -21,7 +21,7 @@ const usage = `usage: trimast sim [--seeds N] [--first S] [--fail-fast]   run N 
        trimast sim --cluster --replay S [--lines N] [--mutants NAME]
                                                       run one seed and print the end of its trace
        trimast sim --cluster --mutants [NAME...] [--first S] [--max-seeds N] [--threads T]
-                                                      report the first seed that finds each known mistake`;
+                                                      report a seed that finds each known mistake`;
 const options = {
   seeds: { type: 'string' },
   first: { type: 'string' },

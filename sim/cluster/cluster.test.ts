@@ -37,7 +37,8 @@ describe('the simulated cluster', { timeout: 300_000 }, () => {
   });
 
   test('violates an invariant within 50 seeds when a known bug is enabled', async () => {
-    const seeds = Array.from({ length: 50 }, (_, position) => position + 2);
-    expect((await thread.hunt(known, seeds))?.failure).toMatch(/^toleration/);
+    let found: RunResult | undefined;
+    for (let seed = 1; seed <= 50 && !found; seed++) found = (await thread.hunt([known.name], seed)).get(known.name);
+    expect(found?.failure).toMatch(/^toleration/);
   });
 });

@@ -17,17 +17,25 @@ function report({ seed, failure }: RunResult, flags = ''): void {
   console.log(`seed ${seed} FAILED: ${failure}\n  replay: ./trimast sim --cluster --replay ${seed}${flags}`);
 }
 
+function addTo(totals: Map<string, number>, counts: Readonly<Record<string, number>>): void {
+  for (const [name, count] of Object.entries(counts)) totals.set(name, (totals.get(name) ?? 0) + count);
+}
+
+const listed = (totals: Map<string, number>) => [...totals].map(([name, count]) => `${name} ${count}`).join(', ');
+
 export async function runCluster(
   seeds: readonly number[],
   failFast: boolean,
   { threads, stormMs }: ClusterOptions,
 ): Promise<number> {
   const totals = new Map<string, number>();
+  const actions = new Map<string, number>();
   let [ran, failed] = [0, 0];
   await inThreads(seeds, { threads, mutants: [] }, async (thread, seed) => {
     const result = await thread.run({ seed, stormMs });
     ran++;
-    for (const [name, count] of Object.entries(result.counts)) totals.set(name, (totals.get(name) ?? 0) + count);
+    addTo(totals, result.counts);
+    addTo(actions, result.actions);
     if (result.failure === undefined) return true;
     failed++;
     report(result, stormMs === undefined ? '' : ` --minutes ${stormMs / 60_000}`);
@@ -38,7 +46,7 @@ export async function runCluster(
     `${ran} seeds from ${seeds[0]}: ${failed} failed; ` +
       `${(cpuSeconds() / ran).toFixed(2)} s of CPU per seed, ${perHour.toFixed(0)} s per simulated hour`,
   );
-  console.log(`  ${[...totals].map(([name, count]) => `${name} ${count}`).join(', ')}`);
+  console.log(`  ${listed(totals)}\n  successful actions: ${listed(actions)}`);
   if (totals.get('requests')) return failed === 0 ? 0 : 1;
   console.log('INVALID: the cluster served no request');
   return 1;
@@ -51,7 +59,7 @@ export async function replayCluster(
   { stormMs }: ClusterOptions,
 ): Promise<number> {
   await using thread = new ClusterThread(mutant ? [mutant] : []);
-  const { trace, ...result } = await thread.run({ seed, stormMs, mutant: mutant?.name, trace: true });
+  const { trace, ...result } = await thread.run({ seed, stormMs, mutants: mutant ? [mutant.name] : [], trace: true });
   for (const line of trace.slice(Math.max(0, trace.length - lines))) console.log(line);
   console.log(result.failure === undefined ? `seed ${seed} passed` : `seed ${seed} FAILED: ${result.failure}`);
   console.log(`  digest ${result.digest}, ${JSON.stringify(result.counts)}`);
@@ -63,14 +71,25 @@ export async function huntClusterMutants(
   seeds: readonly number[],
   { threads }: ClusterOptions,
 ): Promise<number> {
-  let found = 0;
-  await inThreads(wanted, { threads, mutants: wanted }, async (thread, mutant) => {
-    const result = await thread.hunt(mutant, seeds);
-    if (result) found++;
-    const outcome = result ? `found by seed ${result.seed} (${result.failure})` : `SURVIVED ${seeds.length} seeds`;
-    console.log(`${mutant.name}: ${outcome}`);
-    return true;
+  const left = new Set(wanted.map(({ name }) => name));
+  let isSound = true;
+  await inThreads(seeds, { threads, mutants: wanted }, async (thread, seed) => {
+    const found = await thread.hunt([...left], seed);
+    if (found.size === 0) return left.size > 0;
+    const plain = await thread.run({ seed });
+    if (plain.failure !== undefined) {
+      isSound = false;
+      report(plain);
+      return left.size > 0;
+    }
+    for (const [name, { failure = '' }] of found) {
+      // A mutant counts as found only if it violates an invariant.
+      if (/^(error|unhandled rejection):/.test(failure)) console.log(`${name}: crashes seed ${seed} (${failure})`);
+      else if (left.delete(name)) console.log(`${name}: found by seed ${seed} (${failure})`);
+    }
+    return left.size > 0;
   });
-  console.log(`${found} of ${wanted.length} found; ${cpuSeconds().toFixed(0)} s of CPU`);
-  return found === wanted.length ? 0 : 1;
+  for (const name of left) console.log(`${name}: SURVIVED ${seeds.length} seeds`);
+  console.log(`${wanted.length - left.size} of ${wanted.length} found; ${cpuSeconds().toFixed(0)} s of CPU`);
+  return isSound && left.size === 0 ? 0 : 1;
 }

@@ -8,7 +8,7 @@ import type { RunResult } from './world.ts';
 export class ClusterThread {
   readonly #worker: Worker;
 
-  /** Loads the product with the patches of all `mutants`, so that a task can enable any one of them. */
+  /** Loads the product with the patches of all `mutants`, so that a task can enable any of them. */
   constructor(mutants: readonly Mutant[] = []) {
     // Enlarges the young generation, because a run allocates many short-lived objects.
     const resourceLimits = { maxYoungGenerationSizeMb: 192 };
@@ -23,19 +23,18 @@ export class ClusterThread {
   }
 
   /**
-   * Returns the result of the first seed that fails with the mutant and passes without it.
-   *
-   * @throws Error if the mutant crashes the program instead of violating an invariant
+   * Returns the mutants that fail this seed, each on its own. Most seeds find no mutant, so all are enabled together
+   * first, and the group is halved only if that run fails.
    */
-  async hunt({ name }: Mutant, seeds: readonly number[]): Promise<RunResult | undefined> {
-    for (const seed of seeds) {
-      const result = await this.run({ seed, mutant: name });
-      if (result.failure === undefined || (await this.run({ seed })).failure !== undefined) continue;
-      if (/^(error|unhandled rejection):/.test(result.failure))
-        throw new Error(`mutant "${name}" does not run with seed ${seed}: ${result.failure}`);
-      return result;
-    }
-    return undefined;
+  async hunt(mutants: readonly string[], seed: number): Promise<Map<string, RunResult>> {
+    const result = await this.run({ seed, mutants });
+    if (result.failure === undefined) return new Map();
+    if (mutants.length === 1) return new Map([[mutants[0]!, result]]);
+    const half = mutants.length >> 1;
+    return new Map([
+      ...(await this.hunt(mutants.slice(0, half), seed)),
+      ...(await this.hunt(mutants.slice(half), seed)),
+    ]);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

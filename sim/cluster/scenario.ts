@@ -25,6 +25,10 @@ export interface Scenario {
   readonly workloads: readonly string[];
   readonly actions: readonly string[];
   readonly actionEveryMs: number;
+  /** The probability that an action follows the previous one at once, on the same object or a related one. */
+  readonly followUpChance: number;
+  /** The `terminationGracePeriodSeconds` of all pods. */
+  readonly graceSeconds: number;
   readonly snapshotEveryEntries: number;
   /** Leaves out Events, default roles and built-in custom kinds, which are more than half of the cost of a run. */
   readonly isLean: boolean;
@@ -39,7 +43,7 @@ export function drawScenario(prng: Prng): Scenario {
   return {
     nodes: prng.pick([3, 3, 4]),
     stormMs: prng.pick([40_000, 60_000, 100_000]),
-    restMs: prng.chance(0.02) ? 660_000 : 20_000,
+    restMs: prng.chance(0.1) ? 660_000 : 70_000,
     faults: some(faults, prng.pick([0.1, 0.3])),
     faultEveryMs: prng.pick([8_000, 20_000]),
     coincidence: prng.pick([0, 0.1, 0.3]),
@@ -49,5 +53,7 @@ export function drawScenario(prng: Prng): Scenario {
     snapshotEveryEntries: prng.pick([150, 10_000, 10_000]),
     isLean: prng.chance(0.9),
     lateChance: prng.pick([0, 0.3, 0.7]),
+    followUpChance: prng.pick([0, 0.4, 0.7]),
+    graceSeconds: prng.pick([5, 5, 5, 5, 30, 90]),
   };
 }

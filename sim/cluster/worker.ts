@@ -3,14 +3,14 @@ import { enableCompileCache, flushCompileCache } from 'node:module';
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../src/lib/assert.ts';
 import type { Patch } from '../runtime/hooks.ts';
-import { installClusterGlobals } from './runtime/globals.ts';
+import { installClusterGlobals, releaseSignals } from './runtime/globals.ts';
 import { installClusterHooks } from './runtime/hooks.ts';
 import type { RunOptions, RunResult } from './world.ts';
 
 export interface Task extends RunOptions {
   readonly seed: number;
-  /** The name of a mutant whose patch this thread has loaded. */
-  readonly mutant?: string | undefined;
+  /** The names of the mutants to enable. This thread must have loaded their patches. */
+  readonly mutants?: readonly string[];
 }
 
 assert(parentPort, 'sim/cluster/worker.ts runs only as a worker thread');
@@ -30,9 +30,10 @@ process.on('unhandledRejection', (reason) => {
   rejection ??= `unhandled rejection: ${(reason as Error)?.stack ?? String(reason)}`;
 });
 
-port.on('message', ({ seed, mutant, ...options }: Task) => {
+port.on('message', ({ seed, mutants, ...options }: Task) => {
   rejection = undefined;
-  Object.assign(globalThis, { activeMutant: mutant });
+  Object.assign(globalThis, { activeMutants: new Set(mutants) });
   const result = new World(seed, options).run();
+  releaseSignals();
   setImmediate(() => port.postMessage({ ...result, failure: result.failure ?? rejection } satisfies RunResult));
 });

@@ -31,8 +31,10 @@ import { traceLine } from './trace.ts';
 import { Users } from './users/users.ts';
 
 /** The time allowed for convergence. It is longer than every backoff and safety timer that a fault can start. */
-const convergenceMs = 420_000;
-const startupMs = 60_000;
+const settlingMs = 420_000;
+/** A rollout waits for one grace period after another, so this many are added to `settlingMs`. */
+const gracePeriods = 5;
+const startupMs = 240_000;
 /**
  * The limit for detecting a busy loop: ten times the number of events in the busiest simulated second of a normal run.
  */
@@ -53,6 +55,8 @@ export interface RunResult {
   readonly counts: Readonly<
     Record<'simulatedS' | 'writes' | 'elections' | 'faults' | 'requests' | 'podStarts', number>
   >;
+  /** For each kind of user action, how many have ended without an error. */
+  readonly actions: Readonly<Record<string, number>>;
   readonly trace: readonly string[];
 }
 
@@ -67,7 +71,7 @@ export class World {
   readonly nemesis = new Nemesis(this);
   readonly driver = new StorageDriver(this);
   readonly exclusion = new Exclusion(this);
-  readonly watches = new Watches(this);
+  readonly watches: Watches;
   readonly masters: readonly Master[];
   readonly machines: readonly Machine[];
   readonly users = new Users(this, 99, 'users');
@@ -84,6 +88,7 @@ export class World {
     this.scenario = { ...drawScenario(this.prng), ...(stormMs !== undefined && { stormMs }) };
     this.network = new Network(this.events, this.prng, calmNetwork);
     this.masters = [1, 2, 3].map((id) => new Master(this, id, `master-${id}`));
+    this.watches = new Watches(this);
     this.machines = Array.from(
       { length: this.scenario.nodes },
       (_, at) => new Machine(this, 11 + at, `node-${at + 1}`),
@@ -115,6 +120,7 @@ export class World {
 
   elected(master: Master, term: number): void {
     this.#elections++;
+    this.nemesis.mayInterrupt();
     this.note(() => `${master.name} leads term ${term}`);
   }
 
@@ -157,7 +163,14 @@ export class World {
       requests: this.users.acted,
       podStarts: this.exclusion.starts,
     };
-    return { seed: this.#seed, failure: this.#failure, digest: history.digest, counts, trace: this.#trace ?? [] };
+    return {
+      seed: this.#seed,
+      failure: this.#failure,
+      digest: history.digest,
+      counts,
+      actions: this.users.succeeded,
+      trace: this.#trace ?? [],
+    };
   }
 
   #run(): void {
@@ -169,6 +182,7 @@ export class World {
     for (const host of [...this.masters, ...this.machines, users]) host.start();
     this.#runUntil('startup', startupMs, () => (users.isSetUp ? undefined : 'the first objects are not created'));
 
+    const convergenceMs = settlingMs + gracePeriods * scenario.graceSeconds * 1_000;
     this.#stormEndsMs = events.nowMs + scenario.stormMs;
     nemesis.begin();
     this.#runUntil('convergence', scenario.stormMs + convergenceMs, () => {

@@ -30,12 +30,13 @@ export class Nemesis {
   }
 
   /**
-   * Called when a user acts. May inject a fault at the same moment, because bugs tend to appear when a fault interrupts
-   * work in progress.
+   * Called when a user acts or a leader is elected, also the first one. May inject a fault at the same moment, because
+   * bugs tend to appear when a fault interrupts work in progress.
    */
-  userActs(): void {
+  mayInterrupt(): void {
     const { events, prng, scenario } = this.#world;
-    if (prng.chance(scenario.coincidence)) events.at(prng.pick([0, 0, 15, 50]), () => this.#strike());
+    if (prng.chance(scenario.coincidence))
+      events.at(prng.pick([0, 0, 15, 50, prng.integer(1, 300)]), () => this.#strike());
   }
 
   /**

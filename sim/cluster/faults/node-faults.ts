@@ -66,14 +66,18 @@ export const nodeFaults: Readonly<Record<string, Fault>> = {
 
   /**
    * An administrator powers a machine off, deletes its Node or taints it as out of service, and restarts the machine
-   * later.
+   * later. Its network may come up only after its agent.
    */
-  'node-retired'({ machines, prng, nemesis, users }) {
+  'node-retired'(world) {
+    const { machines, prng, nemesis, users } = world;
     const machine = prng.pick(machines);
     if (!nemesis.isHealthy(machine)) return undefined;
     const how = prng.pick(['deleted', 'out of service'] as const);
     machine.powerOff();
-    users.retire(machine, how, () => nemesis.lasts(1_000, [machine], () => machine.start()));
+    users.retire(machine, how, () => {
+      cutOff(world, machine, prng.pick([1_000, 8_000, 50_000]));
+      nemesis.lasts(1_000, [machine], () => machine.start());
+    });
     return `${machine.name} is powered off, and its Node will be ${how}`;
   },
 };

@@ -153,7 +153,8 @@ function* volumes({ history, driver }: World): Iterable<string> {
       yield `the driver keeps ${handle}, which has no PersistentVolume`;
 }
 
-function* endpoints({ history, masters }: World): Iterable<string> {
+function* endpoints({ history, masters, watches }: World): Iterable<string> {
+  for (const watch of watches.lagging()) yield `${watch} is closed or behind`;
   for (const master of masters) if (!isEndpointReady(master)) yield `the endpoint of ${master.name} is not ready`;
   for (const service of history.list(resources.services).filter(({ metadata }) => metadata?.name === 'web')) {
     const slices = history.list<EndpointSlice>(resources.endpointSlices).filter((slice) => isOwnedBy(slice, service));

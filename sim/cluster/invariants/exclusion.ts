@@ -15,12 +15,18 @@ export class Exclusion {
   readonly #world: World;
   /** For each StatefulSet pod that was removed while its machine was off, when that machine was last seen off. */
   readonly #offAtMs = new Map<string, number>();
+  /** For each pod, the revision of its creation and of its removal. */
+  readonly #createdAt = new Map<string, number>();
+  readonly #removedAt = new Map<string, number>();
   starts = 0;
 
   constructor(world: World) {
     this.#world = world;
-    world.history.onChange(({ resource, before, after }) => {
-      if (resource !== 'pods' || !before || after) return;
+    world.history.onChange(({ resource, revision, before, after }) => {
+      if (resource !== 'pods') return;
+      if (!before) this.#createdAt.set(uidOf(after!), revision);
+      if (!before || after) return;
+      this.#removedAt.set(uidOf(before), revision);
       const machine = world.machine((before as Pod).spec?.nodeName ?? '');
       const isStateful = before.metadata?.ownerReferences?.some(({ kind }) => kind === 'StatefulSet');
       if (machine && isStateful) this.#awaitBoot(machine, uidOf(before));
@@ -54,12 +60,14 @@ export class Exclusion {
       );
     for (const host of world.machines)
       for (const other of host.runtime.runningPods()) {
-        if (other.namespace !== pod.namespace || other.name !== pod.name) continue;
+        const isSameName = other.namespace === pod.namespace && other.name === pod.name;
+        // As in Kubernetes, pods that exist at the same time may share a ReadWriteOnce volume on one node.
+        const isPredecessor = (this.#removedAt.get(other.uid) ?? Number.NaN) < this.#createdAt.get(pod.uid)!;
         // After a forced deletion, two pods with the same name may run, but they must still not share a volume.
         const isForced = world.users.forced.has(other.uid) || world.users.forced.has(pod.uid);
         const volume = machine.volumes.mounts.get(pod.uid);
         const sharesVolume = volume !== undefined && volume === host.volumes.mounts.get(other.uid);
-        if (isForced && !sharesVolume) continue;
+        if (sharesVolume ? !isSameName && !isPredecessor : !isSameName || isForced) continue;
         const detail = `${machine.name} starts ${label(pod)} while ${host.name} runs ${label(other)}`;
         world.violation(sharesVolume ? 'one writer' : 'one pod per identity', detail);
       }

@@ -4,6 +4,9 @@ import type { Change } from '../history.ts';
 import { describe, isActive, isReady } from '../objects.ts';
 import type { World } from '../world.ts';
 
+/** Like a kubelet, an agent rewrites its unchanged status every five minutes. */
+const minHeartbeatMs = 240_000;
+
 const withoutHeartbeats = (object: unknown) =>
   JSON.stringify(object, (name, value) =>
     name === 'lastHeartbeatTime' || name === 'managedFields' ? undefined : value,
@@ -11,6 +14,8 @@ const withoutHeartbeats = (object: unknown) =>
 
 export class Rest {
   readonly #world: World;
+  /** The time of each Node's last write that changed only its heartbeat, by store key. */
+  readonly #heartbeatMs = new Map<string, number>();
   sinceMs = 0;
   #lastWrite: Change | undefined;
 
@@ -28,11 +33,18 @@ export class Rest {
     return describe((after ?? before)!);
   }
 
-  #isExpected({ resource, before, after }: Change): boolean {
+  #isRareHeartbeat({ key, before, after }: Change): boolean {
+    if (withoutHeartbeats(before) !== withoutHeartbeats(after)) return false;
+    const { nowMs } = this.#world.events;
+    const lastMs = this.#heartbeatMs.get(key) ?? Number.NEGATIVE_INFINITY;
+    this.#heartbeatMs.set(key, nowMs);
+    return nowMs - lastMs >= minHeartbeatMs;
+  }
+
+  #isExpected(change: Change): boolean {
+    const { resource, after } = change;
     if (resource === 'leases') return true;
-    // Allows Node writes that change only the heartbeat. Like a kubelet, an agent rewrites its unchanged status every
-    // five minutes.
-    if (resource === 'nodes') return withoutHeartbeats(before) === withoutHeartbeats(after);
+    if (resource === 'nodes') return this.#isRareHeartbeat(change);
     if (resource !== 'events') return false;
     // Allows Events to expire. While a pod cannot run, also allows new Events about anything but Nodes, because the
     // reason is reported repeatedly.

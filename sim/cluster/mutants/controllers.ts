@@ -74,4 +74,11 @@ export const controllerMutants: readonly Mutant[] = [
     from: 'view.surplus.length > 0',
     to: 'view.surplus.length > 1',
   },
+  {
+    name: 'wanted-pod-owns-its-claim',
+    file: 'controllers/stateful-set/claims.ts',
+    within: '&& isSurplus &&',
+    from: 'isSurplus',
+    to: 'true',
+  },
 ];

@@ -1,3 +1,4 @@
+import { agentMutants } from './agent.ts';
 import { controllerMutants } from './controllers.ts';
 import { dispatcherMutants, schedulerMutants } from './dispatcher-and-scheduler.ts';
 import type { Mutant } from './mutant.ts';
@@ -8,4 +9,5 @@ export const mutants: readonly Mutant[] = [
   ...controllerMutants,
   ...schedulerMutants,
   ...dispatcherMutants,
+  ...agentMutants,
 ];

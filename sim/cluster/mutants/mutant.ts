@@ -16,6 +16,6 @@ export interface Mutant {
  * all mutants without reloading the product for each.
  */
 export function patchOf({ name, file, from, to, within = from }: Mutant): Patch {
-  const choice = `(globalThis.activeMutant === '${name}' ? (${to}) : (${from}))`;
+  const choice = `(globalThis.activeMutants?.has('${name}') ? (${to}) : (${from}))`;
   return { file, find: within, replace: within.replace(from, () => choice) };
 }

@@ -18,6 +18,7 @@ import { sleep } from '../runtime/host.ts';
 import type { Machine } from './machine.ts';
 
 const killedExitCode = 137;
+const stubbornChance = 0.25;
 
 export class ContainerRuntime implements Runtime {
   readonly kind = 'fake';
@@ -25,6 +26,8 @@ export class ContainerRuntime implements Runtime {
   readonly #sandboxes = new Map<string, Sandbox>();
   readonly #containers = new Map<string, RuntimeContainer>();
   readonly #commands = new Map<string, readonly string[]>();
+  /** The containers that ignore SIGTERM, and so use their whole grace period. */
+  readonly #stubborn = new Set<string>();
   #lastId = 0;
   #notify: (event: RuntimeEvent) => void = () => undefined;
 
@@ -60,10 +63,12 @@ export class ContainerRuntime implements Runtime {
   }
 
   async stopSandbox(id: string): Promise<void> {
+    this.#stopping(({ sandboxId }) => sandboxId === id);
     this.#endSandbox(id);
   }
 
   async removeSandbox(id: string): Promise<void> {
+    this.#stopping(({ sandboxId }) => sandboxId === id);
     this.#endSandbox(id);
     this.#sandboxes.delete(id);
     for (const container of this.#containers.values())
@@ -74,6 +79,7 @@ export class ContainerRuntime implements Runtime {
     const { name, attempt, image, imageId, annotations, labels, command } = spec;
     const id = String(++this.#lastId);
     this.#commands.set(id, command);
+    if (this.#machine.world.prng.chance(stubbornChance)) this.#stubborn.add(id);
     this.#containers.set(id, {
       ...{ id, sandboxId, name, attempt, image, imageId, annotations, podUid: labels[runtimeLabels.podUid]! },
       ...{ state: 'created', createdAtMs: Date.now(), startedAtMs: 0, finishedAtMs: 0 },
@@ -93,13 +99,13 @@ export class ContainerRuntime implements Runtime {
   }
 
   async stopContainer(id: string, graceMs: number): Promise<void> {
-    const container = this.#containers.get(id);
-    if (container?.state === 'running') this.#machine.world.exclusion.stopping(this.#machine, container.podUid);
-    await this.#work(Math.min(graceMs, 3_000));
+    this.#stopping((container) => container.id === id);
+    await (this.#stubborn.has(id) ? sleep(graceMs) : this.#work(Math.min(graceMs, 3_000)));
     this.#exit(id, killedExitCode);
   }
 
   async removeContainer(id: string): Promise<void> {
+    this.#stopping((container) => container.id === id);
     this.#containers.delete(id);
   }
 
@@ -129,6 +135,13 @@ export class ContainerRuntime implements Runtime {
 
   #work(mostMs: number): Promise<void> {
     return sleep(this.#machine.world.prng.integer(0, mostMs));
+  }
+
+  /** Reports that the agent ends the running containers that match. */
+  #stopping(matches: (container: RuntimeContainer) => boolean): void {
+    for (const container of this.#containers.values())
+      if (container.state === 'running' && matches(container))
+        this.#machine.world.exclusion.stopping(this.#machine, container.podUid);
   }
 
   #endSandbox(id: string): void {

@@ -3,6 +3,7 @@
  * `sim/runtime/globals.ts`.
  */
 import crypto from 'node:crypto';
+import { getEventListeners } from 'node:events';
 import { syncBuiltinESMExports } from 'node:module';
 import { currentLane, type Lane } from '../../runtime/lane.ts';
 
@@ -33,7 +34,24 @@ function randomUuid(): string {
   return `${a}-${b.slice(0, 4)}-4${b.slice(5)}-8${c.slice(1, 4)}-${c.slice(4)}${d}`;
 }
 
+const combinedSignals: AbortSignal[] = [];
+
+/**
+ * Lets a finished run be garbage-collected. Node.js retains a signal from `AbortSignal.any` while it has listeners, and
+ * with it the whole simulated process, which never aborts its signals when it is killed.
+ */
+export function releaseSignals(): void {
+  for (const signal of combinedSignals.splice(0))
+    for (const listener of getEventListeners(signal, 'abort')) signal.removeEventListener('abort', listener as never);
+}
+
 export function installClusterGlobals(): void {
+  const any = AbortSignal.any.bind(AbortSignal);
+  simulate(AbortSignal, 'any', (sources: AbortSignal[]) => {
+    const signal = any(sources);
+    combinedSignals.push(signal);
+    return signal;
+  });
   Object.assign(globalThis, { perProcess });
   simulate(process, 'nextTick', (run: (...args: unknown[]) => void, ...args: unknown[]) => setImmediate(run, ...args));
   simulate(process, 'threadCpuUsage', () => ({ user: 0, system: 0 }));

@@ -1,9 +1,15 @@
 /** The actions of simulated users. No action targets a particular bug: each picks its objects at random. */
 import type { Node, Pod } from '../../../src/api/generated/types/core-v1.ts';
-import { type GroupVersionResource, type KubernetesObject, resources } from '../../../src/api/types.ts';
-import { claimsOf, isActive, isDeleting, uidOf } from '../objects.ts';
+import { isReason } from '../../../src/api/status.ts';
+import {
+  type GroupVersionResource,
+  type KubernetesObject,
+  resources,
+  type TypedObject,
+} from '../../../src/api/types.ts';
+import { claimsOf, isActive, isDeleting, isOwnedBy, isReady, pathOf, uidOf } from '../objects.ts';
 import { sleep } from '../runtime/host.ts';
-import { type Manifest, namespaces, repairTaint, widgetDefinition, widgets, workloads } from './manifests.ts';
+import { type Manifest, manifestsOf, namespaces, repairTaint, widgetDefinition, widgets } from './manifests.ts';
 import type { Users } from './users.ts';
 
 type Action = (users: Users) => Promise<unknown>;
@@ -12,27 +18,40 @@ const { deployments, replicaSets, statefulSets, daemonSets, jobs, pods, configMa
 const owners = [deployments, statefulSets, daemonSets, jobs, widgets];
 const drainRounds = 8;
 
+/** Returns the live objects in the users' namespaces that satisfy `matches`, for each kind that has some. */
+function candidates({ world }: Users, kinds: readonly GroupVersionResource[], matches: (one: TypedObject) => boolean) {
+  const isCandidate = (object: KubernetesObject) =>
+    namespaces.includes(object.metadata!.namespace!) &&
+    !isDeleting(object) &&
+    object.metadata!.name !== 'kube-root-ca.crt' &&
+    matches(object);
+  return kinds
+    .map((kind) => [kind, world.history.list<KubernetesObject>(kind).filter(isCandidate)] as const)
+    .filter(([, objects]) => objects.length > 0);
+}
+
+const isRelated = (one: TypedObject, other: TypedObject) =>
+  pathOf(one) === pathOf(other) || isOwnedBy(one, other) || isOwnedBy(other, one);
+
 /**
- * Builds an action that acts on one random object in the users' namespaces. Each kind is equally likely, however many
- * objects it has.
+ * Builds an action that acts on one random object, preferably one that is related to the users' focus. Each kind is
+ * equally likely, however many objects it has.
  */
 function onOne(
   kinds: readonly GroupVersionResource[],
   act: (users: Users, target: Manifest) => Promise<unknown>,
 ): Action {
   return async (users) => {
-    const { history, prng } = users.world;
-    const isCandidate = (object: KubernetesObject) =>
-      namespaces.includes(object.metadata!.namespace!) &&
-      !isDeleting(object) &&
-      object.metadata!.name !== 'kube-root-ca.crt';
-    const groups = kinds
-      .map((kind) => [kind, history.list<KubernetesObject>(kind).filter(isCandidate)] as const)
-      .filter(([, objects]) => objects.length > 0);
+    const { prng, nemesis } = users.world;
+    const { focus } = users;
+    const related = focus ? candidates(users, kinds, (one) => isRelated(one, focus)) : [];
+    const groups = related.length > 0 ? related : candidates(users, kinds, () => true);
     if (groups.length === 0) return create(users);
     const [kind, objects] = prng.pick(groups);
-    users.world.nemesis.userWrites(kind.resource);
-    return act(users, [kind, prng.pick(objects)]);
+    const object = prng.pick(objects);
+    users.focus = object;
+    nemesis.userWrites(kind.resource);
+    return act(users, [kind, object]);
   };
 }
 
@@ -53,9 +72,9 @@ async function create(users: Users): Promise<void> {
   const namespace = namespaces[prng.chance(0.85) ? 0 : 1]!;
   if (!history.get(resources.namespaces, namespace))
     await users.create([resources.namespaces, { metadata: { name: namespace } }]);
-  for (const manifest of workloads[prng.pick(scenario.workloads)]!(prng))
+  for (const manifest of manifestsOf(prng.pick(scenario.workloads), prng, scenario.graceSeconds))
     if (!history.get(manifest[0], `${namespace}/${manifest[1].metadata!.name}`))
-      await users.create(manifest, namespace);
+      users.focus = await users.create(manifest, namespace);
 }
 
 function deleteCascading(users: Users, [resource, object]: Manifest): Promise<void> {
@@ -97,10 +116,38 @@ async function taint(users: Users): Promise<void> {
   }
 }
 
+/**
+ * Deletes the Node of a machine that runs, and later restarts its agent, which registers again. No other fault hits the
+ * machine meanwhile, because nothing can protect the pods that an unreachable machine without a Node still runs.
+ */
+async function deleteLiveNode(users: Users): Promise<void> {
+  const { prng, history, machines, nemesis } = users.world;
+  const machine = prng.pick(machines);
+  const node = history.get<Node>(nodes, machine.name);
+  if (!node || !isReady(node) || !machines.every((one) => nemesis.isHealthy(one)) || prng.chance(0.6)) return;
+  const spare = async (isOver: () => boolean) => {
+    for (; !isOver(); await sleep(1_000)) nemesis.lasts(1_500, [machine]);
+  };
+  let restartMs = Number.POSITIVE_INFINITY;
+  const spared = spare(() => Date.now() >= restartMs);
+  nemesis.userWrites(nodes.resource);
+  await users.insist(() => users.delete(nodes, node).catch(ignoreConflict), 'NotFound');
+  restartMs = Date.now() + prng.pick([2_000, 20_000, 60_000]);
+  await spared;
+  machine.kill();
+  machine.start();
+  await spare(() => history.get(nodes, machine.name) !== undefined);
+}
+
+function ignoreConflict(error: unknown): void {
+  if (!isReason(error, 'Conflict')) throw error;
+}
+
 export const actions: Readonly<Record<string, Action>> = {
   create,
   drain,
   taint,
+  'delete-node': deleteLiveNode,
 
   delete: onOne([...owners, replicaSets, configMaps, resources.persistentVolumeClaims], deleteCascading),
 
@@ -119,22 +166,22 @@ export const actions: Readonly<Record<string, Action>> = {
     await users.create(copyOf(target), other);
   }),
 
-  /** Creates an object with an owner reference to an existing object, as a Kubernetes operator does. */
+  /** Creates an object that one or two existing objects own, as a Kubernetes operator does. */
   'add-dependent': onOne([...owners, configMaps], async (users, [, owner]) => {
     const { prng } = users.world;
-    const { apiVersion, kind, metadata } = owner;
-    const reference = {
-      apiVersion,
-      kind,
-      name: metadata!.name,
-      uid: uidOf(owner),
+    const { namespace } = owner.metadata!;
+    const isOther = (one: TypedObject) => one !== owner && one.metadata!.namespace === namespace;
+    const others = candidates(users, [...owners, configMaps, pods], isOther).flatMap(([, objects]) => objects);
+    const all = others.length > 0 && prng.chance(0.4) ? [owner, prng.pick(others)] : [owner];
+    const ownerReferences = all.map(({ apiVersion, kind, metadata }) => ({
+      ...{ apiVersion, kind, name: metadata!.name, uid: metadata!.uid },
       blockOwnerDeletion: prng.chance(0.5),
-    };
-    const own = { name: `part-${prng.integer(1, 6)}`, ownerReferences: [reference] };
+    }));
+    const own = { name: `part-${prng.integer(1, 12)}`, ownerReferences };
     const manifest: Manifest = prng.chance(0.5)
       ? [configMaps, { metadata: own } as KubernetesObject]
       : [widgets, { apiVersion: 'example.com/v1', kind: 'Widget', metadata: own } as KubernetesObject];
-    await users.create(manifest, metadata!.namespace);
+    await users.create(manifest, namespace);
   }),
 
   scale: onOne([deployments, statefulSets], (users, [resource, object]) => {

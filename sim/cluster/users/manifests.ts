@@ -49,7 +49,6 @@ function template(app: string, container: object = {}, spec: Partial<PodSpec> = 
     spec: {
       containers: [{ name: 'main', image: `${app}:0`, ...container }],
       automountServiceAccountToken: false,
-      terminationGracePeriodSeconds: 5,
       tolerations: taints.map((key) => ({ key, operator: 'Exists', effect: 'NoExecute', tolerationSeconds })),
       ...spec,
     },
@@ -61,8 +60,15 @@ function workload(resource: GroupVersionResource, name: string, spec: object): M
   return [resource, { metadata: { name }, spec: { selector, template: template(name), ...spec } }];
 }
 
-function budget(name: string, minAvailable: number): Manifest {
-  const spec = { selector: { matchLabels: { app: name } }, minAvailable };
+/** A budget that lets one of three pods be evicted. */
+function budget(name: string, prng: Prng): Manifest {
+  const limit = prng.pick([
+    { minAvailable: 2 },
+    { minAvailable: '60%' },
+    { maxUnavailable: 1 },
+    { maxUnavailable: '25%' },
+  ]);
+  const spec = { selector: { matchLabels: { app: name } }, ...limit };
   return [resources.podDisruptionBudgets, { metadata: { name }, spec }];
 }
 
@@ -74,10 +80,10 @@ function statefulSet(name: string, prng: Prng, spec: object): Manifest {
 const recreate = { type: 'Recreate' };
 
 export const workloads: Readonly<Record<string, (prng: Prng) => readonly Manifest[]>> = {
-  web: () => [
+  web: (prng) => [
     workload(resources.deployments, 'web', { replicas: 3 }),
     [resources.services, { metadata: { name: 'web' }, spec: { selector: { app: 'web' }, ports: [{ port: 80 }] } }],
-    budget('web', 2),
+    budget('web', prng),
   ],
   db: (prng) => [
     statefulSet('db', prng, {
@@ -88,7 +94,7 @@ export const workloads: Readonly<Record<string, (prng: Prng) => readonly Manifes
       },
     }),
   ],
-  queue: (prng) => [statefulSet('queue', prng, { replicas: 3 }), budget('queue', 2)],
+  queue: (prng) => [statefulSet('queue', prng, { replicas: 3 }), budget('queue', prng)],
   /** A Deployment whose pods request one CPU each, so that two of them fill a node. */
   big: () => [
     workload(resources.deployments, 'big', {
@@ -117,3 +123,13 @@ export const workloads: Readonly<Record<string, (prng: Prng) => readonly Manifes
   },
   widget: () => [[widgets, { apiVersion: 'example.com/v1', kind: 'Widget', metadata: { name: 'widget' } }]],
 };
+
+/** Returns the objects of one workload, with the given grace period in its pod template. */
+export function manifestsOf(name: string, prng: Prng, graceSeconds: number): readonly Manifest[] {
+  const manifests = workloads[name]!(prng);
+  for (const [, { spec }] of manifests) {
+    const pod = (spec as { template?: PodTemplateSpec } | undefined)?.template?.spec;
+    if (pod) pod.terminationGracePeriodSeconds = graceSeconds;
+  }
+  return manifests;
+}

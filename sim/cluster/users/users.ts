@@ -8,7 +8,7 @@ import { describe, uidOf } from '../objects.ts';
 import { request } from '../runtime/connection.ts';
 import { Host, sleep } from '../runtime/host.ts';
 import { actions } from './actions.ts';
-import { type Manifest, namespaces, storageClass, widgetDefinition, workloads } from './manifests.ts';
+import { type Manifest, manifestsOf, namespaces, storageClass, widgetDefinition } from './manifests.ts';
 
 const requestTimeoutMs = 10_000;
 const outOfService = 'node.kubernetes.io/out-of-service';
@@ -21,21 +21,37 @@ export class Users extends Host {
   /** The number of actions in progress. */
   busy = 0;
   acted = 0;
+  /** For each kind of action, how many have ended without an error. */
+  readonly succeeded: Record<string, number> = {};
+  /** The target of the previous action, if the next action follows up on it. */
+  focus: TypedObject | undefined;
   isSetUp = false;
 
   protected async main(): Promise<void> {
     const { prng, scenario } = this.world;
     const shared: Manifest[] = namespaces.map((name) => [resources.namespaces, { metadata: { name } }]);
     for (const manifest of [...shared, storageClass(prng), widgetDefinition]) await this.ensure(manifest);
-    for (const manifest of scenario.workloads.flatMap((name) => workloads[name]!(prng)))
+    for (const manifest of scenario.workloads.flatMap((name) => manifestsOf(name, prng, scenario.graceSeconds)))
       await this.ensure(manifest, namespaces[0]);
     await sleep(5_000);
     this.isSetUp = true;
-    for (await sleep(1); this.world.isStormy; await sleep(prng.integer(1, 2 * scenario.actionEveryMs))) {
-      this.world.nemesis.userActs();
-      this.#run(() => actions[prng.pick(scenario.actions)]!(this));
+    for (await sleep(1); this.world.isStormy; await this.#pause()) {
+      this.world.nemesis.mayInterrupt();
+      this.#run(async () => {
+        const name = prng.pick(scenario.actions);
+        await actions[name]!(this);
+        this.succeeded[name] = (this.succeeded[name] ?? 0) + 1;
+      });
     }
     this.#run(() => this.#tidyUp());
+  }
+
+  /** Waits until the next action. Follow-ups come in bursts, but leave the mean rate of actions unchanged. */
+  async #pause(): Promise<void> {
+    const { prng, scenario } = this.world;
+    if (prng.chance(scenario.followUpChance)) return sleep(prng.pick([10, 50, 300]));
+    await sleep(prng.integer(1, Math.round((2 * scenario.actionEveryMs) / (1 - scenario.followUpChance))));
+    this.focus = undefined;
   }
 
   /**
@@ -51,6 +67,10 @@ export class Users extends Host {
     const result = await request(master, requestTimeoutMs, async () => {
       if (!master.plane) throw new ApiError('ServiceUnavailable', 'the master is starting');
       return send(master.plane.adminClient);
+    }).catch((error: unknown) => {
+      // An action whose request is malformed would never test anything.
+      if (isReason(error, 'Invalid') || isReason(error, 'BadRequest')) this.world.fail(error);
+      throw error;
     });
     this.acted++;
     return result;
@@ -73,7 +93,7 @@ export class Users extends Host {
   evict(pod: TypedObject): Promise<void> {
     const target = { ...keyOf(pod), uid: uidOf(pod) };
     return this.call(`evicts ${describe(pod)}`, (client) =>
-      this.world.requests.deletion('user', resources.pods, target, client.evict(target)),
+      this.world.requests.deletion('eviction', resources.pods, target, client.evict(target)),
     );
   }
 
@@ -119,8 +139,7 @@ export class Users extends Host {
    */
   retire({ name }: Machine, how: 'deleted' | 'out of service', repaired: () => void): void {
     const { prng, history } = this.world;
-    // Treats the machine's pods as force-deleted, because after the repair its agent runs them from its cache until it
-    // reaches a master.
+    // Treats the machine's pods as force-deleted, because they may be removed after it has booted and started them.
     for (const pod of history.pods) if (pod.spec?.nodeName === name) this.forced.add(uidOf(pod));
     const taint = (isPresent: boolean) => this.insist(() => this.setTaint(name, outOfService, isPresent), 'NotFound');
     this.#run(async () => {
