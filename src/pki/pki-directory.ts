@@ -1,13 +1,13 @@
 /**
  * A directory of PEM files: `ca.crt`, `ca.key`, `NAME.crt`, `NAME.key`, `service-account.key`. Keys have mode 0600.
  * Files are written by atomic rename, so readers never see a partial file. This class creates a CA only if `ca.crt` is
- * missing, and never replaces the service account key.
+ * missing, never overwrites a CA key, and never replaces the service account key.
  */
 
-import { X509Certificate } from 'node:crypto';
+import { randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeDirectorySync, replaceFileSync } from '../lib/fs/durable-file.ts';
+import { makeDirectorySync, renameDurablySync, replaceFileSync } from '../lib/fs/durable-file.ts';
 import { refuseEmptyFiles } from '../lib/fs/empty-file.ts';
 import { replacePair, settlePair } from '../lib/tls/pair-files.ts';
 import type { CertificateAuthority, CertificateRequest } from './certificate-authority.ts';
@@ -18,6 +18,8 @@ const dayMs = 24 * 60 * 60 * 1000;
  */
 const renewBeforeMs = 30 * dayMs;
 const lockPauseMs = 100;
+/** The start of the file name under which `initAuthority` keeps a `ca.key` that had no certificate. */
+export const replacedKeyPrefix = 'ca.key.replaced-';
 
 export interface CertificateFiles {
   readonly caFile: string;
@@ -60,13 +62,24 @@ export class PkiDirectory {
     return this.initAuthority(`trimast-ca-${clusterName}`);
   }
 
-  /** Creates the CA if `ca.crt` is missing, replacing any `ca.key`. Returns true if the CA was created. */
+  /**
+   * Creates the CA if `ca.crt` is missing, and returns true if it did. An existing `ca.key` is renamed, with a warning
+   * on standard error: it may be left from an interrupted run, or be the only key of a CA that is in use.
+   */
   async initAuthority(commonName: string): Promise<boolean> {
     makeDirectorySync(this.path);
     if (this.exists) return false;
     const { createCa } = await import('./certificate-authority.ts');
     const authority = await createCa(commonName);
-    writeAtomically(join(this.path, 'ca.key'), authority.keyPem, 0o600);
+    const keyFile = join(this.path, 'ca.key');
+    if (existsSync(keyFile)) {
+      const keptFile = join(this.path, replacedKeyPrefix + randomBytes(6).toString('hex'));
+      renameDurablySync(keyFile, keptFile);
+      process.stderr.write(
+        `warning: ${this.caFile} was missing, so a new CA is created. The earlier ca.key is kept as ${keptFile}. To go back to the earlier CA, restore its ca.crt and rename that file to ca.key.\n`,
+      );
+    }
+    writeAtomically(keyFile, authority.keyPem, 0o600);
     writeAtomically(this.caFile, authority.certificatePem, 0o644);
     this.#authority = Promise.resolve(authority);
     return true;
@@ -100,7 +113,9 @@ export class PkiDirectory {
       throw new Error(`no CA in ${this.path} (ca.crt and ca.key): run "trimast pki init --pki ${this.path}" first`);
     if (!hasKey) throw new Error(`${keyFile} is missing: issue the certificate on a machine that has the CA's key`);
     if (!this.exists)
-      throw new Error(`${this.caFile} is missing: restore it from a copy, because creating a new CA replaces ca.key`);
+      throw new Error(
+        `${this.caFile} is missing: restore it from a copy, because a new CA would not trust the existing certificates`,
+      );
     refuseEmptyFiles([this.caFile, keyFile]);
     const { loadCa } = await import('./certificate-authority.ts');
     try {

@@ -1,5 +1,14 @@
 import { X509Certificate } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
@@ -65,4 +74,24 @@ it("without --pki, a master uses its cluster's CA unless there is one in the def
   writeFileSync(paths.masterConfig, '{}');
   expect(findPki(missing, paths)).toBe(paths.pkiDir);
   expect(findPki(pki, paths)).toBe(pki);
+});
+
+it('init keeps every ca.key that has no ca.crt under another name, and warns', async () => {
+  using stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  const directory = join(pki, 'key-only');
+  await pkiInit({ pki: directory, name: 'c' });
+  expect(stderr).not.toHaveBeenCalled();
+  const earlier: string[] = [];
+  for (const _ of [1, 2]) {
+    earlier.push(read('key-only/ca.key'));
+    rmSync(join(directory, 'ca.crt'));
+    await pkiInit({ pki: directory, name: 'c' });
+  }
+  const kept = readdirSync(directory).filter((name) => name.startsWith('ca.key.'));
+  expect(kept.map((name) => read(`key-only/${name}`)).sort()).toEqual(earlier.sort());
+  for (const file of kept.map((name) => join(directory, name))) {
+    expect(statSync(file).mode & 0o777).toBe(0o600);
+    expect(stderr).toHaveBeenCalledWith(expect.stringContaining(file));
+  }
+  expect(await new PkiDirectory(directory).ensure('admin', adminCertificate)).toBe(true);
 });

@@ -1,7 +1,8 @@
 /** Rolls back a failed setup, so that the same command can be run again once the cause is fixed. */
 
 import { existsSync, readdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { replacedKeyPrefix } from '../../pki/pki-directory.ts';
 import { returnFilesToRoot } from '../master-user/ownership.ts';
 import type { MachinePaths } from './machine-paths.ts';
 import { removeMachine } from './remove-machine.ts';
@@ -29,6 +30,8 @@ export async function undoOnFailure(
   try {
     await action();
   } catch (error) {
+    // A CA key that existed before has a new name if the setup has created a CA.
+    for (const file of filesBelow(paths.configDir)) if (basename(file).startsWith(replacedKeyPrefix)) spared.add(file);
     await removeMachine(paths, services, { spared })
       .then(() => returnFilesToRoot(paths))
       .catch((cause: Error) => {
