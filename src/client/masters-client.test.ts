@@ -2,13 +2,15 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { EndpointSlice } from '../api/generated/types/discovery-v1.ts';
+import { ApiError } from '../api/status.ts';
 import { resources } from '../api/types.ts';
 import { freePort } from '../lib/testing/free-port.ts';
 import { ownHost } from '../lib/testing/own-host.ts';
 import { masterCertificate } from '../pki/identities.ts';
 import { PkiDirectory } from '../pki/pki-directory.ts';
+import { HttpsTransport } from './https-transport.ts';
 import { MastersClient } from './masters-client.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'trimast-masters-'));
@@ -152,4 +154,27 @@ test('a write that may have arrived is not sent again', async () => {
   await expect(client.create(resources.configMaps, object)).rejects.toMatchObject({ reason: 'ServiceUnavailable' });
   expect([dropping.posts(), given.posts()]).toEqual([1, 0]);
   client.close();
+});
+
+const socketError = (syscall: string, code: string) => Object.assign(new Error(code), { syscall, code });
+
+test.each([
+  ['read ETIMEDOUT', 0, socketError('read', 'ETIMEDOUT')],
+  ['write EHOSTUNREACH', 0, socketError('write', 'EHOSTUNREACH')],
+  ['connect ETIMEDOUT', 1, socketError('connect', 'ETIMEDOUT')],
+  ['getaddrinfo EAI_AGAIN', 1, socketError('getaddrinfo', 'EAI_AGAIN')],
+  [
+    'failed connections to all addresses',
+    1,
+    Object.assign(new AggregateError([socketError('connect', 'ECONNREFUSED')]), { code: 'ECONNREFUSED' }),
+  ],
+])('after %s, a write is sent again %i times', async (_, times, cause) => {
+  const [given, failing] = await Promise.all([master('given'), master('failing')]);
+  const client = clientOf(given);
+  await client.follow([sliceOf(failing)]);
+  using send = vi.spyOn(HttpsTransport.prototype, 'send');
+  send.mockRejectedValueOnce(new ApiError('ServiceUnavailable', 'failed', undefined, { cause }));
+  const [{ status }] = await Promise.allSettled([client.create(resources.configMaps, object)]);
+  client.close();
+  expect([status, given.posts()]).toEqual([times === 0 ? 'rejected' : 'fulfilled', times]);
 });

@@ -36,8 +36,11 @@ const restMs = 2_000;
 const silentSkipMs = 15_000;
 const probeTimeoutMs = 3_000;
 const secondProbeTimeoutMs = 1_000;
-/** Error codes that are taken to mean that the connection was never established. */
-const neverArrived = new Set(['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ENOTFOUND', 'EAI_AGAIN', 'ETIMEDOUT']);
+/**
+ * A failure of these system calls means that no connection was established. The error code does not tell: an
+ * established connection can also fail with ETIMEDOUT or EHOSTUNREACH.
+ */
+const connectingCalls = new Set(['getaddrinfo', 'connect']);
 
 interface Server {
   readonly client: HttpClient;
@@ -336,7 +339,8 @@ function isGone(error: unknown): boolean {
 }
 
 function hasNotArrived(error: unknown): boolean {
-  for (let cause = error; cause instanceof Error; cause = cause.cause)
-    if (neverArrived.has(String((cause as NodeJS.ErrnoException).code))) return true;
-  return false;
+  if (!(error instanceof Error)) return false;
+  // Node.js reports one error for each address of a host name.
+  if (error instanceof AggregateError) return error.errors.length > 0 && error.errors.every(hasNotArrived);
+  return connectingCalls.has(String((error as NodeJS.ErrnoException).syscall)) || hasNotArrived(error.cause);
 }
