@@ -1,5 +1,6 @@
 /** Request metrics. They use kube-apiserver's names where the meaning is the same. */
 
+import type { ResourceDefinition } from '../../api/definition.ts';
 import { metrics } from '../../lib/metrics/registry.ts';
 import type { RequestInfo, ResourceRequestInfo } from '../http/request-info.ts';
 import type { ResourceApi } from '../resource-api.ts';
@@ -85,6 +86,18 @@ export const failedHandshakes = handshakeErrors.with();
 
 export const readVerbs: ReadonlySet<string> = new Set(['get', 'list', 'watch']);
 const verbNames: Readonly<Record<string, string>> = { create: 'POST', update: 'PUT', get: 'GET' };
+const verbLabels = new Set([
+  'GET',
+  'LIST',
+  'WATCH',
+  'POST',
+  'PUT',
+  'PATCH',
+  'DELETE',
+  'DELETECOLLECTION',
+  'OPTIONS',
+  'CONNECT',
+]);
 
 export function watchEventCounter({ group, version, resource }: ResourceRequestInfo['resource']) {
   return watchEvents.with(group, version, resource);
@@ -171,7 +184,9 @@ const known = new WeakMap<object, Map<string, Series>>();
 
 function seriesOf(api: ResourceApi, info: RequestInfo, dryRun: string): Series {
   const definition = info.kind === 'resource' ? api.definition(info) : undefined;
-  // Clients can send any path and any dryRun value, so unusual combinations are not cached.
+  // Even an unauthenticated client can send any dryRun value, and must not create a series for each.
+  if (dryRun !== '' && dryRun !== 'All') return new Series(labelValues(info, undefined), 'invalid');
+  // Unusual combinations are not cached.
   if (!definition || info.kind !== 'resource' || dryRun !== '')
     return new Series(labelValues(info, definition), dryRun);
   const { verb, subresource = '' } = info;
@@ -188,11 +203,15 @@ function seriesOf(api: ResourceApi, info: RequestInfo, dryRun: string): Series {
 /** Bounds the cache, because clients control the verb and subresource. */
 const maxSeriesOfKind = 200;
 
-/** Only served resources become labels, because a client can request any path. */
-function labelValues(info: RequestInfo, definition: object | undefined): string[] {
-  const verb = verbNames[info.verb] ?? info.verb.toUpperCase().slice(0, 16);
-  if (info.kind !== 'resource' || !definition) return [verb, '', '', '', '', '', component];
+/** Only known verbs, and served resources and subresources, become labels, because a client can send any request. */
+function labelValues(info: RequestInfo, definition: ResourceDefinition | undefined): string[] {
+  const verb = verbNames[info.verb] ?? info.verb.toUpperCase();
+  const isKnown = verbLabels.has(verb);
+  const withoutResource = [isKnown ? verb : 'other', '', '', '', '', '', component];
+  if (info.kind !== 'resource' || !definition || !isKnown) return withoutResource;
   const { resource, subresource } = info;
+  if (subresource !== undefined && !definition.subresources.some(({ name }) => name === subresource))
+    return withoutResource;
   const { group, version } = resource;
   return [verb, group, version, resource.resource, subresource ?? '', scopeOf(info), component];
 }

@@ -31,9 +31,12 @@ export class Tracer {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #resource: Readonly<Record<string, string>>;
-  #spans: Span[] = [];
+  readonly #spans: Span[] = [];
+  #dropped = 0;
+  #isClosed = false;
   #cancel: (() => void) | undefined;
-  #sending: Promise<void> = Promise.resolve();
+  /** The export in progress. There is at most one, so spans wait in the bounded buffer while the collector is slow. */
+  #sending: Promise<void> | undefined;
 
   /**
    * `instance` is the name of this master.
@@ -68,30 +71,43 @@ export class Tracer {
   }
 
   #add(span: Span): void {
-    // Drops the span if the buffer is full.
-    if (this.#spans.length >= maxBuffered) return;
-    this.#spans.push(span);
-    if (this.#spans.length >= batchSize) this.#flush();
+    if (this.#isClosed) return;
+    if (this.#spans.length >= maxBuffered) this.#dropped++;
+    else this.#spans.push(span);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#sending || this.#spans.length === 0) return;
+    if (this.#spans.length >= batchSize || this.#isClosed) this.#flush();
     else this.#cancel ??= this.#clock.setTimer(waitMs, () => this.#flush());
   }
 
   #flush(): void {
     this.#cancel?.();
     this.#cancel = undefined;
-    const spans = this.#spans;
-    if (spans.length === 0) return;
-    this.#spans = [];
-    const send = () => this.#endpoint.call('POST', exportRequest(spans, this.#resource), timeoutMs);
-    this.#sending = this.#sending.then(send).then(
-      () => undefined,
-      (error: unknown) => this.#logger.warn({ error: String(error), spans: spans.length }, 'traces could not be sent'),
-    );
+    this.#sending = this.#send(this.#spans.splice(0, batchSize)).then(() => {
+      this.#sending = undefined;
+      this.#schedule();
+    });
+  }
+
+  async #send(spans: Span[]): Promise<void> {
+    try {
+      await this.#endpoint.call('POST', exportRequest(spans, this.#resource), timeoutMs);
+    } catch (error) {
+      this.#logger.warn({ error: String(error), spans: spans.length }, 'traces could not be sent');
+    }
+    if (this.#dropped > 0)
+      this.#logger.warn({ spans: this.#dropped }, 'spans were dropped, because the buffer was full');
+    this.#dropped = 0;
   }
 
   /** Sends the remaining spans and closes the endpoint. */
   async close(): Promise<void> {
-    this.#flush();
-    await this.#sending;
+    this.#isClosed = true;
+    this.#schedule();
+    while (this.#sending) await this.#sending;
     this.#endpoint.close();
   }
 }

@@ -1,5 +1,6 @@
 /** DELETE of a collection: lists, then deletes one by one, a bounded number at a time. */
-import { isReason } from '../../api/status.ts';
+import { ApiError, isReason } from '../../api/status.ts';
+import { StoreError } from '../../store/types.ts';
 import type { ApiCore } from '../core.ts';
 import { decodeLean, type ObjectRecord } from '../object-record.ts';
 import { authorize, resolve, type Target } from '../target.ts';
@@ -30,10 +31,19 @@ export async function deleteCollection(
         await deleteAuthorized(core, context, definition, namespace, name, { ...options, preconditions });
       } catch (error) {
         // Ignores the error if the listed object was already deleted or replaced.
-        if (!isReason(error, 'NotFound') && !(isReason(error, 'Conflict') && !options.preconditions)) throw error;
+        if (!isReason(error, 'NotFound') && !(isReason(error, 'Conflict') && !options.preconditions))
+          throw listed.items.length > 1 && !options.dryRun ? asPartialFailure(error) : error;
       }
     }
   };
   await Promise.all(Array.from({ length: Math.min(maxParallelDeletions, pending.length) }, worker));
   return listed;
+}
+
+/** Rewords the store's refusal of one deletion. Its "nothing was written" does not hold for the other deletions. */
+function asPartialFailure(error: unknown): unknown {
+  if (!(error instanceof ApiError && error.reason === 'ServiceUnavailable' && error.cause instanceof StoreError))
+    return error;
+  const { reason, details, cause } = error;
+  return new ApiError(reason, `some of the objects may have been deleted: ${cause.message}`, details, { cause });
 }
