@@ -15,8 +15,9 @@ import {
 } from './join-token.ts';
 
 const prefix = '/registry/trimast/join-tokens/';
+/** The limit of stored tokens. Expired ones are deleted to make room. */
 const maxTokens = 100;
-/** An expired token is kept for this long, so that the error can say that it has expired. */
+/** An expired token is kept for up to this long, so that the error can say that it has expired. */
 const rememberedMs = 7 * 24 * 60 * 60_000;
 export const longestLifeMs = 365 * 24 * 60 * 60_000;
 
@@ -47,13 +48,15 @@ export class TokenRegistry {
       throw new ApiError('BadRequest', "a token's lifetime must be positive and at most a year");
     await this.#store.linearizable();
     const nowMs = this.#clock.nowMs();
-    const all = this.#all();
-    const forgotten = all.filter(({ endsMs }) => endsMs + rememberedMs < nowMs);
-    if (all.length - forgotten.length >= maxTokens)
+    const all = this.#all().sort((a, b) => a.endsMs - b.endsMs);
+    if (all.filter(({ endsMs }) => endsMs > nowMs).length >= maxTokens)
       throw new ApiError(
         'TooManyRequests',
-        `the limit of ${maxTokens} tokens is reached, counting those that expired in the last 7 days: revoke some with "trimast token revoke"`,
+        `the limit of ${maxTokens} tokens is reached: revoke some with "trimast token revoke"`,
       );
+    // Fewer than `maxTokens` are valid and they are sorted last, so the surplus contains only expired tokens.
+    const surplus = all.length + 1 - maxTokens;
+    const forgotten = all.filter(({ endsMs }, index) => index < surplus || endsMs + rememberedMs < nowMs);
     const token = createJoinToken(role, authority);
     const { id, secret } = token;
     const record = { id, role, secretHash: secretHash(secret), createdMs: nowMs, endsMs: nowMs + lifeMs };

@@ -42,7 +42,7 @@ export async function rejoin(
       } catch (error) {
         if (signal.aborted) return false;
         verdicts.judge(error);
-        const details = explain(error);
+        const details = explain(error, address);
         onRefusal(details);
         logger.warn({ master: address, reason: details }, 'not readmitted yet');
       } finally {
@@ -54,10 +54,12 @@ export async function rejoin(
   return false;
 }
 
-/** Describes a refusal. Readmission is impossible without a quorum, so that case gets specific advice. */
-function explain(error: unknown): string {
+/**
+ * Describes a refusal. An unavailable master may mean that the quorum is lost, but does not prove it, so the advice is
+ * conditional.
+ */
+function explain(error: unknown, address: string): string {
   const { code, details = (error as Error).message } = error as Partial<grpc.ServiceError>;
-  const noMajority = code === grpc.status.UNAVAILABLE || code === grpc.status.DEADLINE_EXCEEDED;
-  if (!noMajority) return details;
-  return 'a majority of the masters with their data is needed: start them; if their disks are permanently lost, run "trimast recover"';
+  if (code !== grpc.status.UNAVAILABLE && code !== grpc.status.DEADLINE_EXCEEDED) return details;
+  return `the request to ${address} failed (${details}). If no majority of the masters is running with its data, start them; only if their disks are permanently lost, run "trimast recover"`;
 }

@@ -76,3 +76,12 @@ test('from 80 % usage a warning lists the largest kinds, and a full store still 
   for (const _ of [1, 2, 3]) await create('core/pods', owned);
   await expect(create('core/pods', owned)).rejects.toMatchObject({ code: 'no-space' });
 });
+
+test("the refusal and the warning name the heap if the store's heap limit raised the alarm", async () => {
+  const limit = new SpaceLimit({ memoryBytes: 2 ** 30, heapBytes: 2 ** 30 });
+  const { store } = createMemoryStore({ quota: { bytes: 1_000_000, heapBytes: 1, refusal: limit.refusal } });
+  limit.follow(store);
+  await store.transact(put('/theirs/a', json()));
+  await expect(store.transact(put('/theirs/b', json()))).rejects.toThrow('share of the heap');
+  expect(limit.warning(store.usage())).toContain('share of the heap');
+});

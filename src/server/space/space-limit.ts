@@ -71,8 +71,11 @@ export class SpaceLimit {
     const { bytes, quotaBytes, keys } = usage;
     const memoryLoad = this.memoryLoad(usage);
     const percent = (load: number) => `${Math.floor(load * 100)}%`;
-    const limit =
-      memoryLoad > bytes / quotaBytes
+    // An alarm below the byte quota comes from the store's heap limit.
+    const isHeapFull = usage.alarm !== undefined && bytes < quotaBytes && memoryLoad < 1;
+    const limit = isHeapFull
+      ? `the store's ${keys} keys and their history fill its share of the heap`
+      : memoryLoad > bytes / quotaBytes
         ? `the cluster's ${keys} objects need ${percent(memoryLoad)} of the memory that this master has for them`
         : `the store holds ${bytes} bytes of the ${quotaBytes} it may hold (${percent(bytes / quotaBytes)})`;
     return `${limit}; the largest kinds are ${largestKinds(this.#census.kinds, usage)}`;
