@@ -213,8 +213,12 @@ async function errorIn(response: IncomingMessage, { name }: NodeAddress): Promis
       ...(offset !== undefined && { headers: { 'upload-offset': String(offset) } }),
     });
   } catch {
-    // The body is not a registry error. Usually the node runs a stock kubelet, or an agent that stores no blobs.
-    const problem = status === 404 ? 'keeps no images' : 'did not serve the request for image data';
-    return new KeepsNoImagesError('UNAVAILABLE', `node "${name}" ${problem}: it answered ${status}`);
+    // The body is not a registry error. A 404 comes from a stock kubelet, or from an agent that stores no blobs. After
+    // any other status, the contents of the node's disk are unknown.
+    if (status === 404) return new KeepsNoImagesError('UNAVAILABLE', `node "${name}" keeps no images: it answered 404`);
+    return new RegistryError(
+      'UNAVAILABLE',
+      `node "${name}" did not serve the request for image data: it answered ${status}`,
+    );
   }
 }

@@ -61,7 +61,7 @@ export interface NodeRecords {
 export type DiskStore = Pick<NodeStore, 'list' | 'remove'> & Partial<NodeRecords>;
 
 /**
- * The node's response did not come from the blob API. Usually the node is a stock kubelet, or an agent that is
+ * The node responded with a 404 that did not come from the blob API. Usually it is a stock kubelet, or an agent that is
  * configured to keep no blobs.
  */
 export class KeepsNoImagesError extends RegistryError {}
