@@ -1,11 +1,12 @@
 /** Watches a configuration file for content changes. It polls, which works on every file system. */
 import { unwatchFile, watchFile } from 'node:fs';
+import { createLogger } from '../lib/logger.ts';
 
 const intervalMs = 1_000;
 
 /**
  * Calls `changed` with the result of `read` whenever that result changes, and returns a function that stops watching. A
- * read error is ignored until the file changes again.
+ * read error is logged, and the file is read again at its next change.
  */
 export function watchConfig<T>(file: string, read: () => T, changed: (config: T) => void): () => void {
   let last = JSON.stringify(read());
@@ -13,7 +14,8 @@ export function watchConfig<T>(file: string, read: () => T, changed: (config: T)
     let config: T;
     try {
       config = read();
-    } catch {
+    } catch (error) {
+      createLogger('config').warn({ file, error: String(error) }, 'the changed configuration was not applied');
       return;
     }
     const text = JSON.stringify(config);

@@ -3,6 +3,7 @@
  * that reaches the cluster.
  */
 import { readFileSync } from 'node:fs';
+import { isReason } from '../../api/status.ts';
 import { HttpsTransport } from '../../client/https-transport.ts';
 import { certificatesPath } from '../../pki/renewal/messages.ts';
 import type { AuthorityOrder, CertificateOverview } from '../../server/certificates/certificate-api.ts';
@@ -70,7 +71,7 @@ export async function authorityReplace(options: ReplaceOptions): Promise<void> {
 
 /** Resumes watching a CA replacement that is in progress. */
 export async function authorityFollow(options: ClusterOptions): Promise<void> {
-  await follow(options);
+  await follow(options, false);
 }
 
 export async function authorityDropOld(options: ClusterOptions): Promise<void> {
@@ -102,15 +103,19 @@ const meanings: Readonly<Record<string, string>> = {
 
 /**
  * Prints progress until the change is complete or needs the administrator. The masters continue without this command.
+ * `wasAllowed` says that a master has already accepted the caller as an administrator.
  */
-async function follow(options: ClusterOptions): Promise<void> {
+async function follow(options: ClusterOptions, wasAllowed = true): Promise<void> {
+  let isAdministrator = wasAllowed;
   let told = '';
   for (;;) {
     let overview: CertificateOverview;
     try {
       // Reloads the credentials each time, because the administrator's certificate is replaced during the change.
       overview = await ask<CertificateOverview>(reachCluster(options));
+      isAdministrator = true;
     } catch (error) {
+      if (!isAdministrator && isReason(error, 'Forbidden')) throw error;
       tell(`no master answers at the moment: ${describeError(error)}`);
       await pause();
       continue;

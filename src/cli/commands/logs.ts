@@ -68,7 +68,7 @@ async function printLog(file: string, options: LogsOptions): Promise<void> {
   const { lastLines } = await import('../host/log-tail.ts');
   const show = (line: string) => process.stdout.write(`${options.pretty ? readable(line) : line}\n`);
   let offset = statSync(file).size;
-  if (options.tail !== undefined && options.tail >= 0) lastLines(file, options.tail).forEach(show);
+  if (options.tail !== undefined && options.tail >= 0) lastLines(file, options.tail, 0, Infinity).forEach(show);
   else offset = await printFrom(file, 0, show);
   if (!options.follow) return;
   // Only one read runs at a time. A change during a read triggers another read.

@@ -3,10 +3,11 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 const tailBytes = 64 * 1024;
 
 /**
- * Returns up to `count` last lines from the final 64 KiB of a log, or no lines if the log cannot be opened. Bytes
+ * Returns up to `count` last lines from the final `maxBytes` of a log, or no lines if the log cannot be opened. Bytes
  * before offset `from` are skipped.
  */
-export function lastLines(file: string, count: number, from = 0): string[] {
+export function lastLines(file: string, count: number, from = 0, maxBytes = tailBytes): string[] {
+  if (count === 0) return [];
   let descriptor: number;
   try {
     descriptor = openSync(file, 'r');
@@ -15,10 +16,15 @@ export function lastLines(file: string, count: number, from = 0): string[] {
   }
   try {
     const { size } = fstatSync(descriptor);
-    const start = Math.max(from, size - tailBytes, 0);
-    const buffer = Buffer.alloc(Math.max(0, size - start));
-    const length = readSync(descriptor, buffer, 0, buffer.length, start);
-    return buffer.toString('utf8', 0, length).split('\n').filter(Boolean).slice(-count);
+    const earliest = Math.max(from, size - maxBytes, 0);
+    for (let bytes = tailBytes; ; bytes *= 2) {
+      const start = Math.max(earliest, size - bytes);
+      const buffer = Buffer.alloc(Math.max(0, size - start));
+      const length = readSync(descriptor, buffer, 0, buffer.length, start);
+      const lines = buffer.toString('utf8', 0, length).split('\n').filter(Boolean);
+      // One more line is needed, because the first one may be incomplete.
+      if (lines.length > count || start === earliest) return lines.slice(-count);
+    }
   } finally {
     closeSync(descriptor);
   }

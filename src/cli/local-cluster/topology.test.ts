@@ -36,6 +36,11 @@ const shapes = fc.record({
 });
 
 describe('planCluster', () => {
+  it('keeps every member out of the load balancer pool, which begins at .201', () => {
+    const { members } = plan({ workers: limits.workers, hollow: 10 });
+    expect(members.filter(({ address }) => Number(address.split('.').at(-1)) >= 201)).toEqual([]);
+  });
+
   it('gives every listener a unique address and every member a unique name', () => {
     fc.assert(
       fc.property(shapes, (shape) => {

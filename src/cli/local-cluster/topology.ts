@@ -231,7 +231,8 @@ function planNamespaces(request: TopologyRequest, id: string, bridge: string, ho
     members.push({ name: worker, kind: 'agent', ports: { https: 10250 }, ...where });
   }
   if (request.hollow > 0) {
-    const address = hostAt(host, 201);
+    // The workers end at .199, and the load balancer pool begins at .201.
+    const address = hostAt(host, 200);
     const where = { address, ports: { https: 10250 }, ...place('hollow', 'h') };
     members.push({ name: 'hollow', kind: 'agent', hollowNodes: request.hollow, ...where });
   }

@@ -22,11 +22,16 @@ export function explainClaim(claim: PersistentVolumeClaim, facts: VolumeFacts): 
   const name = claim.metadata!.name!;
   const volume = facts.volumes.find((one) => one.metadata?.name === claim.spec?.volumeName);
   const users = usersOf(claim, facts.pods);
+  const volumeName = claim.spec?.volumeName;
+  const isUnseen = claim.status?.phase === 'Bound' && !findOrphans(facts).some((orphan) => orphan.name === volumeName);
+  const withoutVolume = isUnseen
+    ? `Claim "${name}" is bound to volume ${volumeName}. Either you may not list PersistentVolumes, or that one was just deleted.`
+    : `Claim "${name}" has no volume yet.`;
   return [
-    volume ? whereItLies(claim, volume, facts) : `Claim "${name}" has no volume yet.`,
+    volume ? whereItLies(claim, volume, facts) : withoutVolume,
     whoUsesIt(users),
     ...endingProblem(claim, users, facts),
-    ...(volume ? boundProblems(claim, volume, users, facts) : [whyItWaits(claim, users, facts)]),
+    ...(volume ? boundProblems(claim, volume, users, facts) : isUnseen ? [] : [whyItWaits(claim, users, facts)]),
     ...snapshotSentence(claim, volume, facts),
     ...formerVolumes(claim, facts).map(
       (orphan) => `An orphaned volume belonged to a claim of this name: see "trimast volume explain ${orphan.name}".`,

@@ -253,3 +253,10 @@ it('names the backup and the restore command wherever a volume is lost', () => {
     expect(explainClaim(one, facts({ ...more, backups: [backupOf('c1')], policy })).join(' ')).toContain('not in /new');
   }
 });
+
+it('explain says that a claim is bound even if the user may not list its volume', () => {
+  expect(explainClaim(claim, facts({ volumes: [], snapshots: [] }))).toEqual([
+    'Claim "data" is bound to volume pv. Either you may not list PersistentVolumes, or that one was just deleted.',
+    'It is used by pod web-0 (on a).',
+  ]);
+});

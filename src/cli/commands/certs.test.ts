@@ -1,0 +1,32 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { ApiError } from '../../api/status.ts';
+import { authorityDropOld, authorityFollow } from './certs.ts';
+
+const send = vi.hoisted(() => vi.fn());
+vi.mock('../reach/index.ts', () => ({ reachCluster: () => ({ api: async () => ({}) }) }));
+vi.mock('../../client/https-transport.ts', () => ({
+  HttpsTransport: class {
+    send = send;
+    close = () => undefined;
+  },
+}));
+
+const forbidden = new ApiError('Forbidden', 'only administrators may make this request');
+const done = Buffer.from(JSON.stringify({ authorities: [] }));
+
+beforeEach(() => {
+  vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  send.mockReset().mockResolvedValue(done);
+});
+afterEach(() => vi.restoreAllMocks());
+
+it('following a CA rotation fails for a user who is not an administrator', async () => {
+  send.mockRejectedValueOnce(forbidden);
+  await expect(authorityFollow({})).rejects.toBe(forbidden);
+});
+
+it('an administrator who is refused during a CA rotation keeps following it', async () => {
+  send.mockResolvedValueOnce(done).mockRejectedValueOnce(forbidden);
+  await authorityDropOld({});
+  expect(send).toHaveBeenCalledTimes(3);
+});
