@@ -34,3 +34,9 @@ it('returns readable errors for a driver that hangs and for one that has stopped
     "rpc error: code = Unavailable desc = cannot connect to the driver's socket: check that the driver is running",
   );
 });
+
+it("keeps a running driver's own error about a connection", async () => {
+  const details = 'cannot connect to the storage backend: connection refused';
+  driver.failures.set('nodeStageVolume', { code: 14, details });
+  await expect(socket.call(Node.method.nodeStageVolume, { volumeId: 'vol' })).rejects.toThrow(details);
+});

@@ -10,6 +10,8 @@ import { GrpcClient } from '../../../lib/grpc/service.ts';
 /** The same timeout as in kubelet, because creating a file system on a large disk is slow. */
 export const CALL_TIMEOUT_MS = 120_000;
 const MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
+/** Matches the gRPC client's own texts for a failed socket. A driver's error may also mention a connection. */
+const socketFailure = /^(No connection established|Connection dropped$|(read|write) ECONNRESET$)/;
 
 const channelOptions: grpc.ClientOptions = {
   'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
@@ -63,7 +65,7 @@ function withReadableMessage(error: unknown, method: string, timeoutMs: number):
   const options = { cause: error };
   if (error.code === grpc.status.DEADLINE_EXCEEDED)
     return new RpcError(error.code, `the driver has not responded to ${method} within ${timeoutMs / 1000} s`, options);
-  if (error.code === grpc.status.UNAVAILABLE && /connect|connection|ECONN|ENOENT/i.test(error.details))
+  if (error.code === grpc.status.UNAVAILABLE && socketFailure.test(error.details))
     return new RpcError(error.code, "cannot connect to the driver's socket: check that the driver is running", options);
   return error;
 }
