@@ -125,11 +125,11 @@ export function namespaceController(context: ControllerContext, options: Namespa
   }
 
   async function count(namespace: string, resource: DeletableResource): Promise<Found> {
-    const { items } = await client.list(resource, { namespace, limit: sampleSize });
+    const { items, continue: next } = await client.list(resource, { namespace, limit: sampleSize });
     const finalizers = new Map<string, number>();
     for (const { metadata } of items)
       for (const finalizer of metadata?.finalizers ?? [])
         finalizers.set(finalizer, (finalizers.get(finalizer) ?? 0) + 1);
-    return { resource, count: items.length, finalizers };
+    return { resource, count: items.length, hasMore: Boolean(next), finalizers };
   }
 }

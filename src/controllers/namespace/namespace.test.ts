@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { ConfigMap, Namespace } from '../../api/generated/types/core-v1.ts';
 import { ApiError } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
@@ -142,4 +142,18 @@ it('keeps the conditions of other controllers, and sums up finalizers across res
   await h.client.until(() => condition('NamespaceFinalizersRemaining') !== undefined);
   expect(condition('NamespaceFinalizersRemaining')).toContain('example.com/hold in 2 resource instances');
   expect(condition('Audited')).toBe('True Done: ok');
+});
+
+it('says "at least" in the conditions if it has counted only the first page of objects', async () => {
+  const list = h.client.list.bind(h.client);
+  vi.spyOn(h.client, 'list').mockImplementation(async (resource, options) => {
+    const all = await list(resource, options);
+    const items = all.items.slice(0, options?.limit);
+    return { ...all, items, continue: items.length < all.items.length ? 'more' : undefined };
+  });
+  for (let n = 0; n < 101; n++) h.client.seed(resources.configMaps, configMap(`held-${n}`, ['example.com/hold']));
+  await h.client.delete(resources.namespaces, { name: 'team' });
+  await h.client.until(() => condition('NamespaceContentRemaining')?.startsWith('True') === true);
+  expect(condition('NamespaceContentRemaining')).toContain('configmaps. has at least 100 resource instances');
+  expect(condition('NamespaceFinalizersRemaining')).toContain('example.com/hold in at least 100 resource instances');
 });

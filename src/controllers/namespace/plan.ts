@@ -9,6 +9,8 @@ const namespaceFinalizer = 'kubernetes';
 export interface Remaining {
   readonly resource: GroupVersionResource;
   readonly count: number;
+  /** Whether there are more objects than were counted. */
+  readonly hasMore?: boolean;
   /** The number of objects that hold each finalizer. */
   readonly finalizers: ReadonlyMap<string, number>;
 }
@@ -44,6 +46,7 @@ function conditionsOf(
   const finalizers = new Map<string, number>();
   for (const entry of remaining)
     for (const [name, count] of entry.finalizers) finalizers.set(name, (finalizers.get(name) ?? 0) + count);
+  const isSample = remaining.some(({ hasMore }) => hasMore);
   const wanted: [type: string, isTrue: boolean, good: [string, string], bad: [string, string]][] = [
     [
       'NamespaceDeletionDiscoveryFailure',
@@ -74,8 +77,8 @@ function conditionsOf(
         'SomeResourcesRemain',
         `Some resources are remaining: ${remaining
           .map(
-            ({ resource, count }) =>
-              `${qualifiedResource(resource)}${resource.group === '' ? '.' : ''} has ${count} resource instances`,
+            ({ resource, count, hasMore }) =>
+              `${qualifiedResource(resource)}${resource.group === '' ? '.' : ''} has ${instances(count, hasMore)}`,
           )
           .join(', ')}`,
       ],
@@ -87,7 +90,7 @@ function conditionsOf(
       [
         'SomeFinalizersRemain',
         `Some content in the namespace has finalizers remaining: ${[...finalizers]
-          .map(([name, count]) => `${name} in ${count} resource instances`)
+          .map(([name, count]) => `${name} in ${instances(count, isSample)}`)
           .join(', ')}`,
       ],
     ],
@@ -107,4 +110,8 @@ function conditionsOf(
     else result.push(condition);
   }
   return isChanged ? result : undefined;
+}
+
+function instances(count: number, isLowerBound = false): string {
+  return `${isLowerBound ? 'at least ' : ''}${count} resource instances`;
 }

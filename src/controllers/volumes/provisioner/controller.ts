@@ -225,7 +225,9 @@ class Provisioner {
    */
   async #ordersFor(claim: PersistentVolumeClaim, storageClass: StorageClass): Promise<Order[]> {
     const { provisioner: driver, parameters = {} } = storageClass;
-    const { plugin, controller } = (await this.#drivers.abilities(driver))!;
+    const abilities = await this.#drivers.abilities(driver);
+    if (!abilities) throw new Error(`driver "${driver}" has no controller service on its nodes`);
+    const { plugin, controller } = abilities;
     if (!controller.has(ControllerCan.CREATE_DELETE_VOLUME))
       throw new Error(`driver "${driver}" cannot create volumes`);
     const content = await contentOf(claim, driver, this.#sources);

@@ -246,3 +246,12 @@ it('clones the volume of another claim', async () => {
   expect(storage.methods).toEqual(['CreateVolume', 'CreateVolume']);
   expect(storage.calls[1]?.request).toMatchObject({ volumeContentSource: { volume: { volumeId: 'id of pvc-u1' } } });
 });
+
+it('reports that a cleanup fails because the driver has no controller service', async () => {
+  storage.answers.GetPluginCapabilities = () => ({ capabilities: [] });
+  const going = { finalizers: [makingFinalizer], deletionTimestamp: new Date().toISOString() };
+  start({ [volumeAnnotations.selectedNode]: 'a' }, storage.call, going);
+  const failure = () => events().find((event) => event.startsWith('ProvisioningCleanupFailed'));
+  await h.client.until(() => failure() !== undefined);
+  expect(failure()).toContain(`driver "${driverName}" has no controller service on its nodes`);
+});

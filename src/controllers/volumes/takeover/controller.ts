@@ -19,7 +19,7 @@ import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
 import { gone } from '../../runtime/gone.ts';
 import { isFinished } from '../../shared/pods.ts';
 import { claimsOf } from '../../storage-protection/plan.ts';
-import { becauseLost, becauseStaying } from './words.ts';
+import { becauseLost, becauseRevoked, becauseStaying } from './words.ts';
 
 const workers = 8;
 /**
@@ -167,7 +167,9 @@ class Takeover {
   #reportMoving(node: Node, leased: readonly Leased[]): void {
     const atMs = this.#context.clock.nowMs() + leaseMs + marginMs;
     const moving = leased.flatMap(({ pod }) => this.#volumesOf(pod));
-    const message = becauseLost(keyOf(node), moving.map(keyOf), atMs);
+    if (moving.length === 0) return;
+    // A new leader may find a revoked lease after the node has come back.
+    const message = (isSilent(node) ? becauseLost : becauseRevoked)(keyOf(node), moving.map(keyOf), atMs);
     for (const about of [node, ...leased.map(({ pod }) => pod), ...moving])
       this.#loop.recorder.record(about, 'Warning', 'VolumeMoves', message);
   }

@@ -3,7 +3,7 @@ import type { Event, Node, PersistentVolume, Pod } from '../../../api/generated/
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import { type GroupVersionResource, resources } from '../../../api/types.ts';
 import { ManualClock } from '../../../lib/clock.ts';
-import { recordOf } from '../../../volume-lease/record.ts';
+import { recordAnnotation, recordOf } from '../../../volume-lease/record.ts';
 import { leasedCondition, leaseMs, marginMs } from '../../../volume-lease/terms.ts';
 import { type Harness, harness } from '../../testing/harness.ts';
 import { nodeOf } from '../../testing/objects.ts';
@@ -107,4 +107,17 @@ it('does not revoke a volume lease while no node is Ready', async () => {
     node.status = { conditions: [{ type: 'Ready', status: 'True' }] };
   });
   await h.client.until(() => record().state === 'revoked');
+});
+
+it('events about a revoked lease do not call a Ready node silent, and need a volume that moves', async () => {
+  await h.client.idle();
+  for (const name of ['a', 'b'])
+    h.client.change<Node>(resources.nodes, { name }, (node) => {
+      node.metadata!.annotations = { [recordAnnotation]: JSON.stringify({ epoch: 'earlier', state: 'revoked' }) };
+    });
+  await h.client.until(() => names(resources.events).length >= 3);
+  await h.client.idle();
+  expect([...new Set(h.client.all<Event>(resources.events).map(({ message }) => message))]).toEqual([
+    'The volume lease of node a was revoked: its pods with volume pv-moving are replaced at 00:17:08 UTC, when the lease expires.',
+  ]);
 });

@@ -3,8 +3,11 @@
 const maxNamed = 3;
 
 export function becauseLost(node: string, volumes: readonly string[], atMs: number): string {
-  const time = `${new Date(atMs).toISOString().slice(11, 19)} UTC`;
-  return `Node ${node} does not answer: its pods with ${named(volumes)} are replaced at ${time}, when its volume lease expires.`;
+  return `Node ${node} does not answer: its pods with ${named(volumes)} are replaced at ${timeOfDay(atMs)}, when its volume lease expires.`;
+}
+
+export function becauseRevoked(node: string, volumes: readonly string[], atMs: number): string {
+  return `The volume lease of node ${node} was revoked: its pods with ${named(volumes)} are replaced at ${timeOfDay(atMs)}, when the lease expires.`;
 }
 
 export function becauseStaying(node: string, volumes: readonly string[]): string {
@@ -17,4 +20,8 @@ function named(volumes: readonly string[]): string {
   const more = distinct.length - maxNamed;
   const names = distinct.slice(0, maxNamed).join(', ');
   return `volume${distinct.length === 1 ? '' : 's'} ${names}${more > 0 ? ` and ${more} more` : ''}`;
+}
+
+function timeOfDay(atMs: number): string {
+  return `${new Date(atMs).toISOString().slice(11, 19)} UTC`;
 }
