@@ -67,6 +67,16 @@ const allow = (port: number | string) =>
   });
 
 describe('explain', () => {
+  it('sends any port of a headless Service straight to the pods', () => {
+    const spec = { clusterIP: 'None', ports: [{ name: 'http', port: 80, targetPort: 'http' }] };
+    const service = put('services', 'a/direct', { spec });
+    const headless = [service, slice('a/direct', [['10.1.0.5', true]])];
+    expect(text('service/direct:9090', 'b/client', headless)).toMatch(/- 10\.1\.0\.5:9090\n.*yes$/s);
+    expect(text('service/direct:80', 'b/client', [...headless, allow(8080)])).toMatch(/:80\n.*DROPPED.*no$/s);
+    expect(text('service/direct:http', 'b/client', headless)).toMatch(/- 10\.1\.0\.5:8080\n.*yes$/s);
+    expect(text('service/direct:other', 'b/client', headless)).not.toContain('service proxy');
+  });
+
   it('traces a packet through a Service to its ready endpoint on another node', () => {
     expect(text('service/web:80', 'b/client')).toMatchInlineSnapshot(`
       "from pod b/client (10.1.1.7) on node n2

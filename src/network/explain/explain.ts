@@ -142,28 +142,30 @@ class Explainer {
       const dns = dnsEnd(clusterIP ?? '');
       return this.#verdicts(from, dns, numberOf(port) ?? 53);
     }
+    // No proxy translates or filters the ports of a headless Service.
+    const isHeadless = clusterIP === 'None';
+    if (isHeadless && (numberOf(port) !== undefined || (port === undefined && wanted.length === 0)))
+      return this.#toBackends(from, service, (slice) =>
+        readyAddresses(slice).map((address) => ({ address, port: numberOf(port) })),
+      );
     if (wanted.length === 0 && ports.length > 0) {
       const known = ports.map(
         (candidate) => `${candidate.name ? `${candidate.name} ` : ''}${candidate.port}/${candidate.protocol ?? 'TCP'}`,
       );
-      this.#say(
-        `no port ${port ?? ''} for ${this.#question.protocol}: dropped by the service proxy (it has ${known.join(', ')})`,
-      );
+      const effect = isHeadless ? '' : ': dropped by the service proxy';
+      this.#say(`no port ${port ?? ''} for ${this.#question.protocol}${effect} (it has ${known.join(', ')})`);
       return false;
     }
-    return this.#toBackends(
-      from,
-      service,
-      wanted.map((candidate) => candidate.name ?? ''),
-    );
+    const portNames = wanted.map((candidate) => candidate.name ?? '');
+    return this.#toBackends(from, service, (slice) => readyBackends(slice, portNames));
   }
 
-  #toBackends(from: End, service: Service, portNames: readonly string[]): boolean {
+  #toBackends(from: End, service: Service, backendsOf: (slice: EndpointSlice) => Backend[]): boolean {
     const key = `${service.metadata?.namespace}/${service.metadata?.name}`;
     const slices = [...this.#view.endpointSlices.values()].filter(
       ({ metadata }) => `${metadata?.namespace}/${metadata?.labels?.[serviceLabel]}` === key,
     );
-    const backends = slices.flatMap((slice) => readyBackends(slice, portNames));
+    const backends = slices.flatMap(backendsOf);
     if (backends.length === 0) {
       const known = slices.flatMap(({ endpoints }) => endpoints ?? []).length;
       const why = known > 0 ? `none of ${known} endpoints is ready` : 'no endpoints: does its selector match any pod?';
@@ -271,12 +273,21 @@ class Explainer {
   }
 }
 
-function readyBackends({ endpoints, ports }: EndpointSlice, portNames: readonly string[]) {
-  const chosen = (ports ?? []).filter(({ name = '' }) => portNames.length === 0 || portNames.includes(name));
+interface Backend {
+  readonly address: string;
+  readonly port: number | undefined;
+}
+
+function readyBackends(slice: EndpointSlice, portNames: readonly string[]): Backend[] {
+  const chosen = (slice.ports ?? []).filter(({ name = '' }) => portNames.length === 0 || portNames.includes(name));
   const numbers: (number | undefined)[] = chosen.length > 0 ? chosen.map(({ port }) => port) : [undefined];
+  return readyAddresses(slice).flatMap((address) => numbers.map((port) => ({ address, port })));
+}
+
+function readyAddresses({ endpoints }: EndpointSlice): string[] {
   return (endpoints ?? [])
     .filter(({ conditions }) => conditions?.ready !== false)
-    .flatMap(({ addresses }) => addresses.flatMap((address) => numbers.map((port) => ({ address, port }))));
+    .flatMap(({ addresses }) => addresses);
 }
 
 function endOf(pod: PolicyPod): End {
