@@ -20,6 +20,14 @@ describe('closeFolder', () => {
     closeFolder(join(dir, 'old'));
     expect([mode('new'), mode('new/deep'), mode('old')]).toEqual([0o700, 0o700, 0o700]);
   });
+
+  it('restricts the target of a link, and keeps its sticky bit', () => {
+    mkdirSync(join(dir, 'target'));
+    chmodSync(join(dir, 'target'), 0o1755);
+    symlinkSync(join(dir, 'target'), join(dir, 'link'));
+    closeFolder(join(dir, 'link'));
+    expect(mode('target')).toBe(0o1700);
+  });
 });
 
 describe('closeTree', () => {

@@ -3,20 +3,20 @@
  * start corrects permissions that an earlier version or an operator left too open. {@link closeTree} does not follow
  * links or cross file systems, so only Trimast's own files are changed.
  */
-import { chmodSync, type Dirent, lstatSync, readdirSync, type Stats } from 'node:fs';
+import { chmodSync, type Dirent, lstatSync, readdirSync, type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeDirectorySync } from './durable-file.ts';
 
 const forOthers = 0o077;
 
 /**
- * Creates the directory, or restricts an existing one to its owner.
+ * Creates the directory, or restricts an existing one to its owner. If `path` is a link, its target is restricted.
  *
  * @throws Error if it cannot be created or its mode cannot be changed
  */
 export function closeFolder(path: string): void {
   makeDirectorySync(path);
-  close(path, lstatSync(path));
+  close(path, statSync(path));
 }
 
 /**
