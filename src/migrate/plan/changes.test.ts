@@ -41,3 +41,10 @@ test('a copied volume is compared with its original if no pod writes to it, and 
   expect(findingsOf(plan(running, { target, overwrite: ['data'] }))).toContain('blocker: --overwrite-volume');
   expect(findingsOf(plan(running, { checkVolumes: true }))).not.toContain('blocker');
 });
+
+test('a ConfigMap that has changed in the source is reported once', () => {
+  const settings = 'configmaps/shop/settings';
+  const target = [item(settings, { data: { a: 'old' }, metadata: copiedEarlier({}) })];
+  const findings = findingsOf(plan([item(settings, { data: { a: 'new' } })], { target }));
+  expect(findings.match(/differ from their earlier copies/g)).toHaveLength(1);
+});

@@ -57,7 +57,8 @@ function hasChanged(copy: Copy, present: KubernetesObject): boolean {
 }
 
 export function checkChanges(copies: readonly Copy[], { source, target, options, findings }: PlanContext): void {
-  const text = 'These differ from their earlier copies. Delete a copy to have it copied again';
+  // `planMigration` uses the same text for ConfigMaps and Secrets, so that each is listed once.
+  const text = 'These differ from their earlier copies. Delete a copy to have it made again';
   for (const copy of copies) {
     const { id, item, present } = copy;
     if (!present || isHistory(item, source) || !hasChanged(copy, present)) continue;
