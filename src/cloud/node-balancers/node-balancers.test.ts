@@ -129,3 +129,14 @@ test('with node load balancers disabled, a Service that stays pending gets a NoL
   await its.client.idle();
   expect(told()).toEqual([['old', 'NoLoadBalancer']]);
 });
+
+test("address pools are advised only for a Service that does not name the nodes' class", () => {
+  for (const [ports, spec] of [
+    [[80], { loadBalancerIP: '192.0.2.9' }],
+    [[...Array(1_001).keys()], {}],
+  ] as const) {
+    const advice = (more: ServiceSpec) => plan(service('web', [...ports], { ...spec, ...more }), []).problem?.message;
+    expect(advice({})).toContain('or set network.loadBalancerPools.');
+    expect(advice({ loadBalancerClass: 'trimast.io/node' })).not.toContain('loadBalancerPools');
+  }
+});

@@ -99,15 +99,17 @@ function requestedAddress({ metadata, spec }: Service): string | undefined {
 }
 
 function refusalOf(service: Service, held: ReadonlyMap<string, string>): Problem | undefined {
+  // Pools do not serve a Service that names the nodes' class.
+  const orPools = service.spec?.loadBalancerClass === undefined ? ', or set network.loadBalancerPools' : '';
   if (requestedAddress(service) !== undefined)
     return {
       reason: 'AddressNotAvailable',
-      message: `The Service asks for a specific address, but nodes serve it on all of theirs. Remove spec.loadBalancerIP and the annotation ${wishAnnotation}, or set network.loadBalancerPools.`,
+      message: `The Service asks for a specific address, but nodes serve it on all of theirs. Remove spec.loadBalancerIP and the annotation ${wishAnnotation}${orPools}.`,
     };
   if (held.size + (service.spec?.ports?.length ?? 0) <= maxPorts) return undefined;
   return {
     reason: 'TooManyPorts',
-    message: `Nodes serve at most ${maxPorts} ports of LoadBalancer Services, and ${held.size} are in use. Use fewer, or set network.loadBalancerPools.`,
+    message: `Nodes serve at most ${maxPorts} ports of LoadBalancer Services, and ${held.size} are in use. Use fewer${orPools}.`,
   };
 }
 
