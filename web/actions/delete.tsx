@@ -53,7 +53,11 @@ function Delete({ kind, object, onClose }: ActionProps) {
       {!problem.value && (
         <Dependents
           found={dependents.value}
-          text={isNamespace ? 'Everything in this namespace is deleted:' : 'These dependents are deleted too:'}
+          text={
+            isNamespace
+              ? 'Everything in this namespace is deleted:'
+              : `These dependents are ${isOrphaning.value ? 'kept' : 'deleted too'}:`
+          }
         />
       )}
       {!isNamespace && (dependents.value ?? []).length > 0 && (
