@@ -130,7 +130,8 @@ it.each(problems)('explain says: %s', (text, one, more) => {
 });
 
 it('explains a snapshot whose content is not readable and whose size is unknown', () => {
-  const unsized = { ...snapshot, status: { ...snapshot.status, restoreSize: undefined } };
+  const { restoreSize: _, ...status } = snapshot.status!;
+  const unsized = { ...snapshot, status };
   expect(explainSnapshot(unsized, facts({ contents: [] }))).toEqual([
     'Snapshot "monday" of claim "data" is 3h old and lies in the storage of its driver.',
     '"trimast volume restore monday NEW-CLAIM" makes a volume of it.',
