@@ -96,7 +96,7 @@ test("bootstrap adds this release's rules and bindings to the default roles of a
 test.for([
   ['new', snapshotResources.classes],
   ['upgraded', registryResources.registries],
-] as const)('bootstrap of a %s cluster resumes if it stopped before establishing its CRDs', async ([age, resource]) => {
+] as const)('bootstrap resumes if it stopped before establishing its CRDs (%s)', async ([age, resource]) => {
   const { client } = await createTestApi();
   if (age === 'upgraded') await client.create(resources.namespaces, { metadata: { name: 'kube-system' } });
   const deposed = Object.assign(Object.create(client), {
