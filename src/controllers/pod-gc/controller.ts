@@ -13,6 +13,7 @@ import { noteDisruption } from '../shared/disruption.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { isFinished } from '../shared/pods.ts';
 import {
+  isBeingCleanedUp,
   isOutOfService,
   isUnassignedAndDeleted,
   stopMarginMs,
@@ -67,10 +68,10 @@ export function podGcController(context: ControllerContext, options: PodGcOption
     workers,
     async (pod) => {
       const isOrphan = await hasLostNode(pod);
-      if (isOrphan && !isFinished(pod)) {
+      if (isOrphan && (!isFinished(pod) || isBeingCleanedUp(pod))) {
         const requeueAfterMs = (await isMachineOff(pod)) ? 0 : await letAgentStop(pod);
         if (requeueAfterMs > 0) return { requeueAfterMs };
-        await gone(noteDisruption(client, clock, pod, nodeIsGone, { phase: 'Failed' }));
+        if (!isFinished(pod)) await gone(noteDisruption(client, clock, pod, nodeIsGone, { phase: 'Failed' }));
       }
       if (!isOrphan && !(await isSurelyLeftBehind(pod))) return undefined;
       // Mark the pod Failed, because a finalizer keeps it and its owner may be waiting for a final phase that no node
@@ -100,7 +101,7 @@ export function podGcController(context: ControllerContext, options: PodGcOption
   /**
    * Deletes a pod gracefully if its deleted node may still run it, so that no replacement takes its name meanwhile. The
    * pod is deleted even if the node may register again, because the node could then get another pod CIDR. Returns the
-   * milliseconds that the agent has left to stop it.
+   * milliseconds that the agent has left to stop it and unmount its volumes.
    */
   async function letAgentStop(pod: Pod): Promise<number> {
     const deadlineMs = stoppedByMs(pod);

@@ -16,6 +16,14 @@ export function wasLost(node: Node): boolean {
 }
 
 /**
+ * Whether the pod is finished and still waits for its agent to confirm the deletion. The agent reports the final phase
+ * when the containers exit, and confirms the deletion only after it has unmounted the pod's volumes.
+ */
+export function isBeingCleanedUp(pod: Pod): boolean {
+  return isFinished(pod) && isDeleting(pod) && (pod.metadata?.deletionGracePeriodSeconds ?? 0) > 0;
+}
+
+/**
  * Returns when this controller requested that the agent stop the pod. The time is stored in the pod's DisruptionTarget
  * condition, so that the next leader knows it.
  */

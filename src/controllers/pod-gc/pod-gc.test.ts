@@ -228,3 +228,36 @@ it('removes evicted pods before older pods that completed normally', async () =>
   await h.client.until(() => names().length === 2);
   expect(names()).toEqual(['a', 'b']);
 });
+
+function finishDatabase(): void {
+  h.client.change<Pod>(resources.pods, { namespace: 'default', name: 'db-0' }, ({ status }) => {
+    status!.phase = 'Succeeded';
+  });
+}
+
+it('keeps a pod that finishes after its Node was deleted until its deadline, also under a new leader', async () => {
+  await deleteLiveNode('True');
+  finishDatabase();
+  await h.client.idle();
+  await changeLeader(() => clock.advance(69_000));
+  expect(names()).toEqual(['db-0']);
+  const before = h.client.calls.length;
+  clock.advance(1_000);
+  await h.client.until(() => names().length === 0);
+  // The pod keeps the phase that its agent reported.
+  expect(h.client.calls.slice(before).filter(({ subresource }) => subresource === 'status')).toEqual([]);
+});
+
+it.each<['True' | 'Unknown', string[]]>([
+  ['True', ['db-0']],
+  ['Unknown', []],
+])('keeps a finished, terminating pod of a Node deleted with Ready=%s unless it was lost', async (ready, expected) => {
+  h.client.seed(resources.nodes, nodeOf('n1', ready));
+  h.client.seed(resources.pods, podOf({ name: 'db-0', node: 'n1', phase: 'Succeeded', deleting: true }));
+  await h.client.idle();
+  h.client.remove(resources.nodes, { name: 'n1' });
+  await h.client.idle(40);
+  expect(names()).toEqual(expected);
+  clock.advance(70_000);
+  await h.client.until(() => names().length === 0);
+});

@@ -10,7 +10,7 @@ import { resources } from '../../../api/types.ts';
 import { volumeInUse } from '../../../api/volume-binding/attachment.ts';
 import type { ReconcileResult } from '../../../client/work-queue.ts';
 import { evictOldest } from '../../../lib/cache/evict-oldest.ts';
-import { wasLost } from '../../pod-gc/plan.ts';
+import { isBeingCleanedUp, wasLost } from '../../pod-gc/plan.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
 import { gone } from '../../runtime/gone.ts';
@@ -38,7 +38,11 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
   loop.objects.addIndexer('driver', ({ spec }) => (spec?.csi ? [spec.csi.driver] : []));
   const pods = loop.watches<Pod>(resources.pods, ({ object, old, isGone }) => {
     const isSame =
-      !isGone && old?.spec?.nodeName === object.spec?.nodeName && old?.status?.phase === object.status?.phase;
+      !isGone &&
+      old &&
+      old.spec?.nodeName === object.spec?.nodeName &&
+      old.status?.phase === object.status?.phase &&
+      isBeingCleanedUp(old) === isBeingCleanedUp(object);
     return isSame ? [] : claimsOf(object).flatMap((claim) => loop.objects.byIndex('claim', claim));
   });
   pods.addIndexer('claim', claimsOf);

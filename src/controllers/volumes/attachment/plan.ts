@@ -4,6 +4,7 @@
 import type { Node, PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import { attachmentName, volumeInUse } from '../../../api/volume-binding/attachment.ts';
+import { isBeingCleanedUp } from '../../pod-gc/plan.ts';
 import { isFinished } from '../../shared/pods.ts';
 
 /** How long an unready or deleted node may keep a volume that none of its pods needs, as in Kubernetes. */
@@ -38,7 +39,10 @@ export function planAttachments(volume: PersistentVolume, world: AttachmentWorld
   const { attachments } = world;
   const users = world.pods.filter((pod) => pod.spec?.nodeName !== undefined && !isFinished(pod));
   const wanted = new Set(users.map(({ spec }) => spec!.nodeName!));
-  const unwanted = attachments.filter(({ spec }) => !wanted.has(spec.nodeName));
+  // Without a Node there is no `volumesInUse`, so only the pod shows that the agent may still be unmounting.
+  const isUnmounting = (node: string) =>
+    !world.node(node) && world.pods.some((pod) => pod.spec?.nodeName === node && isBeingCleanedUp(pod));
+  const unwanted = attachments.filter(({ spec }) => !wanted.has(spec.nodeName) && !isUnmounting(spec.nodeName));
   const waits = unwanted
     .filter(({ metadata }) => metadata?.deletionTimestamp === undefined)
     .map((attachment) => ({ attachment, waitMs: detachWaitMs(volume, attachment, world) }));

@@ -162,3 +162,34 @@ it('removes from the Node status a volume that was detached while there was no l
   await lead(attachedVolumesController);
   expect(client.all<Node>(resources.nodes)[0]?.status?.volumesAttached).toEqual([]);
 });
+
+const podOnA = { namespace: 'default', name: 'a' };
+
+async function seedUnmountingPod(finalizers: string[] = []): Promise<void> {
+  seedPod('a', 'Succeeded');
+  await client.patch(resources.pods, podOnA, 'merge', { metadata: { finalizers } });
+  await client.delete(resources.pods, podOnA, { gracePeriodSeconds: 600 });
+}
+
+it.each([[[]], [['example.com/hold']]])(
+  'keeps a volume attached to a deleted Node until its finished, terminating pod is removed (finalizers: %j)',
+  async (finalizers: string[]) => {
+    seedAttachment();
+    mountOn('True');
+    await seedUnmountingPod(finalizers);
+    await lead();
+    await pass(7);
+    client.remove(resources.nodes, { name: 'a' });
+    await pass(7);
+    expect(nodes()).toEqual(['a']);
+    await client.delete(resources.pods, podOnA, { gracePeriodSeconds: 0 });
+    await pass(7);
+    expect(nodes()).toEqual([]);
+  },
+);
+
+it('does not attach a volume for a finished, terminating pod of a deleted Node', async () => {
+  await seedUnmountingPod();
+  await lead();
+  expect(nodes()).toEqual([]);
+});
