@@ -448,6 +448,8 @@ class RunningNode implements NodeAgent {
       podStatuses: () => this.#reportedStatuses(),
       onChanges: (changes, complete) => this.#onChanges(changes, complete),
       onRefused: (reason) => this.#startGate.refuse(reason),
+      onCertificateRefused: (reason) => this.#startGate.refuseCertificate(reason),
+      onCertificateAccepted: () => this.#startGate.acceptCertificate(),
     });
     this.#options.volumeLeases?.start({
       api: this.#session.api,

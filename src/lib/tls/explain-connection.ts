@@ -1,7 +1,7 @@
 /** Explains on the client side why a TLS connection fails, by making one extra diagnostic connection. */
 import { connect, type PeerCertificate, type TLSSocket } from 'node:tls';
 import { explainCertificate, isCertificateError } from './certificate-problem.ts';
-import { exchangeNotes, notesProtocol } from './handshake-notes.ts';
+import { describeClientRefusal, exchangeNotes, notesProtocol } from './handshake-notes.ts';
 import { parseCertificates } from './pem.ts';
 
 const timeoutMs = 3_000;
@@ -52,7 +52,7 @@ export async function explainConnection(options: ExplainOptions): Promise<string
   const note = await exchangeNotes(socket, { nowMs: Date.now(), problem: theirs });
   const parts = [
     ...(theirs ? [`${address} is refused: ${theirs}`] : []),
-    ...(note?.problem ? [`${address} refuses this client: ${note.problem}`] : []),
+    ...(note?.problem ? [describeClientRefusal(address, note.problem)] : []),
   ];
   if (parts.length === 0) return undefined;
   const aheadMs = (note?.nowMs ?? Number.NaN) - Date.now();

@@ -13,11 +13,22 @@ export const notesProtocol = 'trimast-notes/1';
 const maxNoteBytes = 4_096;
 const maxProblemLength = 600;
 const timeoutMs = 2_000;
+const refusesClient = ' refuses this client: ';
 
 export interface HandshakeNote {
   readonly nowMs: number;
   /** The problem with the recipient's certificate. */
   readonly problem?: string | undefined;
+}
+
+/** Describes the problem that the server at `address` reported with this client's certificate. */
+export function describeClientRefusal(address: string, problem: string): string {
+  return `${address}${refusesClient}${problem}`;
+}
+
+/** Whether the explanation of a failed connection includes a text from {@link describeClientRefusal}. */
+export function isClientRefusal(explanation: string): boolean {
+  return explanation.includes(refusesClient);
 }
 
 /** Sends `own`, closes the connection, and resolves with the peer's note, or undefined if there is no valid one. */

@@ -45,3 +45,37 @@ test('a refusal closes the gate even after the timeout, but not after a confirma
   gate.refuse('revoked');
   expect(gate.holds(pod)).toBe(false);
 });
+
+function startedGate() {
+  const clock = new ManualClock();
+  const warnings: object[] = [];
+  const logger = Object.assign(Object.create(silentLogger), { warn: (fields: object) => warnings.push(fields) });
+  const objects = () => ({ configMap: () => undefined, secret: () => undefined });
+  const gate = new StartGate({ clock, logger, objects, wake: () => undefined });
+  gate.start();
+  const holdsAfter = (ms: number) => {
+    clock.advance(ms);
+    return gate.holds(testPod({}, { labels }));
+  };
+  return { gate, warnings, holdsAfter };
+}
+
+test('a refused certificate keeps the gate closed, and the timeout restarts when a master accepts it', () => {
+  const { gate, warnings, holdsAfter } = startedGate();
+  gate.refuseCertificate('expired');
+  gate.refuseCertificate('expired');
+  expect(holdsAfter(10 * MASTER_WAIT_MS)).toBe(true);
+  expect(warnings).toEqual([{ reason: 'expired' }]);
+  gate.acceptCertificate();
+  expect(holdsAfter(MASTER_WAIT_MS - 1)).toBe(true);
+  gate.acceptCertificate();
+  expect(holdsAfter(1)).toBe(false);
+});
+
+test('an accepted certificate does not end the refusal of a revoked node', () => {
+  const { gate, holdsAfter } = startedGate();
+  gate.refuse('revoked');
+  gate.refuseCertificate('expired');
+  gate.acceptCertificate();
+  expect(holdsAfter(10 * MASTER_WAIT_MS)).toBe(true);
+});

@@ -3,7 +3,7 @@
  * out of service, and its pods replaced on other nodes. Only a master knows whether that has happened.
  *
  * The gate opens for good when a master confirms the node's assignments. It also opens after {@link MASTER_WAIT_MS}, so
- * that a node without masters still runs its pods, unless a master has refused the node.
+ * that a node without masters still runs its pods, unless a master has refused the node or its certificate.
  */
 import { claimNames } from '../../api/meta/pod-claims.ts';
 import { localNodeOf } from '../../api/volume-binding/inventory.ts';
@@ -43,7 +43,7 @@ export class StartGate {
   readonly #options: StartGateOptions;
   /** The UIDs of the pods that wait. */
   readonly #waiting = new Set<string>();
-  #state: 'waiting' | 'timed-out' | 'refused' | 'confirmed' = 'waiting';
+  #state: 'waiting' | 'timed-out' | 'certificate-refused' | 'refused' | 'confirmed' = 'waiting';
   #cancelTimer: (() => void) | undefined;
 
   constructor(options: StartGateOptions) {
@@ -83,6 +83,28 @@ export class StartGate {
       'a master refuses this node: cached pods of StatefulSets or with shared storage will not start. ' +
         'Renew the certificate of the node, or join it again',
     );
+  }
+
+  /**
+   * Called when a master refuses the node's certificate in TLS. A removed node cannot renew its certificate, so it may
+   * be refused only in this way. The gate then stays closed until {@link confirm} or {@link acceptCertificate}.
+   */
+  refuseCertificate(reason: string): void {
+    if (this.#state !== 'waiting' && this.#state !== 'timed-out') return;
+    this.stop();
+    this.#state = 'certificate-refused';
+    this.#options.logger.warn(
+      { reason },
+      "a master refuses this node's certificate: cached pods of StatefulSets or with shared storage will not start " +
+        'until a master accepts it. Check the clocks, renew the certificate, or join the node again',
+    );
+  }
+
+  /** Called when a master accepts the certificate in TLS. After a refusal in TLS, it restarts the timeout. */
+  acceptCertificate(): void {
+    if (this.#state !== 'certificate-refused') return;
+    this.#state = 'waiting';
+    this.start();
   }
 
   /** Whether the pod, which has no running sandbox, must wait. If so, it is woken when the gate opens. */

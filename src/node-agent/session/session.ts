@@ -23,6 +23,7 @@ import { turnQueue } from '../../lib/async/turn-queue.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { countCall } from '../../lib/metrics/client-metrics.ts';
+import { isClientRefusal } from '../../lib/tls/handshake-notes.ts';
 import { isLeased } from '../../volume-lease/terms.ts';
 import type { RegistryAnswer } from '../images/registry-answer.ts';
 import type { Token, TokenAsk } from '../volumes/pod-tokens.ts';
@@ -96,6 +97,10 @@ export interface SessionOptions {
   readonly onChanges: (changes: readonly WantedChange[], complete: boolean) => void;
   /** Called each time that a master ends a session because it does not accept this node, as after a revocation. */
   readonly onRefused?: (reason: string) => void;
+  /** Called each time that a session cannot connect because the master refuses this node's certificate in TLS. */
+  readonly onCertificateRefused?: (reason: string) => void;
+  /** Called each time that a session begins on a connection for which a master has accepted this node's certificate. */
+  readonly onCertificateAccepted?: () => void;
 }
 
 const KIND_NAMES: Readonly<Record<number, string>> = Object.fromEntries(
@@ -423,6 +428,7 @@ export class Session {
 
   #open(address: string, client: DispatcherClient): void {
     if (this.#stopped) return;
+    this.#options.onCertificateAccepted?.();
     const stream = openStream(client);
     this.#stream = stream;
     this.#streamAddress = address;
@@ -595,6 +601,7 @@ export class Session {
     this.#cancelWatchdog?.();
     if (this.#stopped) return;
     if (isRefusal(reason)) this.#options.onRefused?.(String(reason));
+    else if (isClientRefusal(String(reason))) this.#options.onCertificateRefused?.(String(reason));
     const wait = Math.min(FIRST_RETRY_MS * 2 ** Math.min(this.#failures++, 10), MAX_RETRY_MS);
     const delayMs = Math.max(FIRST_RETRY_MS / 2, wait * (0.5 + random()) - spentMs);
     logger.info({ master: address, reason: String(reason), delayMs: Math.round(delayMs) }, 'session lost');
