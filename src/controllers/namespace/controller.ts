@@ -85,7 +85,7 @@ export function namespaceController(context: ControllerContext, options: Namespa
     if (goesOn && failures.length === 0) return reconcile(namespace);
     const plan = planNamespace({ namespace, remaining, failures, nowMs: loop.nowMs });
     if (plan.finalized) {
-      await gone(finalize(plan.finalized, plan.conditions));
+      await gone(finalize(namespace, plan.finalized, plan.conditions));
       finalized.set(name, uid);
     } else if (plan.conditions) await loop.writeStatus(namespace, { ...namespace.status, conditions: plan.conditions });
     if (failures.length > 0) throw new Error(`cannot finish deleting namespace "${name}": ${failures.join(', ')}`);
@@ -93,13 +93,17 @@ export function namespaceController(context: ControllerContext, options: Namespa
   }
 
   /** Updates the conditions first if another finalizer keeps the namespace, because no later reconcile does. */
-  async function finalize(next: Namespace, conditions: NamespaceCondition[] | undefined): Promise<Namespace> {
+  async function finalize(
+    current: Namespace,
+    next: Namespace,
+    conditions: NamespaceCondition[] | undefined,
+  ): Promise<Namespace> {
     const { spec, status } = next;
     let { metadata } = next;
     if (conditions && (spec?.finalizers?.length || metadata?.finalizers?.length)) {
-      const { name = '', uid, resourceVersion } = metadata!;
-      const patch = { metadata: { uid, resourceVersion }, status: { conditions } };
-      ({ metadata } = await client.patch<Namespace>(resources.namespaces, { name }, 'merge', patch, 'status'));
+      // The stock Kubernetes role for this controller allows updating the status, but not patching it.
+      const reported = { ...current, status: { ...current.status, conditions } };
+      ({ metadata } = await client.update<Namespace>(resources.namespaces, reported, 'status'));
     }
     const body = { ...next, metadata, status: conditions ? { ...status, conditions } : status };
     return client.update<Namespace>(resources.namespaces, body, 'finalize');

@@ -157,3 +157,16 @@ it('says "at least" in the conditions if it has counted only the first page of o
   expect(condition('NamespaceContentRemaining')).toContain('configmaps. has at least 100 resource instances');
   expect(condition('NamespaceFinalizersRemaining')).toContain('example.com/hold in at least 100 resource instances');
 });
+
+it('finalizes a namespace that has another finalizer without PATCH, which its stock role does not allow', async () => {
+  h.client.change<Namespace>(resources.namespaces, { name: 'team' }, (team) => {
+    team.spec = { finalizers: ['kubernetes', 'example.com/audit'] };
+  });
+  h.client.intercept = ({ verb }) => {
+    if (verb === 'patch') throw new ApiError('Forbidden', 'the role does not allow patch');
+  };
+  await h.client.delete(resources.namespaces, { name: 'team' });
+  await h.client.idle(40);
+  expect(found()?.spec?.finalizers).toEqual(['example.com/audit']);
+  expect(condition('NamespaceContentRemaining')).toMatch(/^False/);
+});
