@@ -277,3 +277,33 @@ it('removes a machine that never joins although the leader changes every three m
   await passTerms(6);
   expect(calls).toEqual(['lame loses c://1']);
 });
+
+function seedLongUnderusedNode(): void {
+  const node = nodeOf('n', 'c://1');
+  const annotations = { 'trimast.io/underused-seconds': '600' };
+  world.client.seed<Node>(resources.nodes, { ...node, metadata: { ...node.metadata, annotations } });
+}
+const isTainted = () => world.client.find<Node>(resources.nodes, { name: 'n' })?.spec?.taints?.length === 1;
+
+it('a new leader observes a node for a minute before it acts on the saved idle time', async () => {
+  const { pass } = start([groupOf('pool', { size: 1, providerIds: ['c://1'] })]);
+  seedLongUnderusedNode();
+  await pass(10_000, 4);
+  expect(isTainted()).toBe(false);
+  await pass(10_000, 4);
+  expect(isTainted()).toBe(true);
+});
+
+it('a new leader does not count saved idle time from before the newest pod of a node', async () => {
+  const { pass } = start([groupOf('pool', { size: 1, providerIds: ['c://1'] })]);
+  seedLongUnderusedNode();
+  world.client.seed<Node>(resources.nodes, nodeOf('other', 'own://1'));
+  const pod = running('p', 'n', '1');
+  const creationTimestamp = new Date(world.context.clock.nowMs()).toISOString();
+  world.client.seed(resources.pods, { ...pod, metadata: { ...pod.metadata, creationTimestamp } });
+  world.client.evict = () => Promise.reject(new ApiError('TooManyRequests', 'the budget is used up'));
+  await pass(30_000, 17);
+  expect(isTainted()).toBe(false);
+  await pass(30_000, 5);
+  expect(isTainted()).toBe(true);
+});

@@ -41,3 +41,18 @@ it('a group that fails again backs off for longer', () => {
   history.failed('a', 'quota', minuteMs);
   expect([problemAt(2.9), problemAt(3)]).toEqual(['quota', undefined]);
 });
+
+it.each([
+  ['has not joined', groupOf('a', 1, 'a1')],
+  ['was never created', groupOf('a', 1)],
+])('a machine that %s counts as one failure, however many terms it stays', (_, group) => {
+  const history = new GroupHistory();
+  const at = (minute: number) => history.observe([group], [], minute * minuteMs)[0]!;
+  at(0);
+  expect(at(15)).toHaveProperty('problem');
+  for (const minute of [20, 30, 40]) {
+    history.resume(minute * minuteMs);
+    at(minute);
+    expect(at(minute + 1)).toEqual({ ...group, lost: 1 });
+  }
+});

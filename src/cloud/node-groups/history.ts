@@ -15,12 +15,20 @@ const forgetAfterMs = 60 * 60_000;
 /** A machine is observed for at least this long in the current term before it counts as lost. */
 const confirmMs = 60_000;
 
-/** The history of one group. The times in `unjoined` and `unmade` record when each machine was first observed. */
+/** A machine that was requested and has no Node. */
+interface Awaited {
+  /** When the machine was first observed. */
+  sinceMs: number;
+  /** Whether it has counted as a failure of its group, which it does only once. */
+  isCounted?: boolean;
+}
+
+/** The history of one group. */
 interface Past {
   /** By provider id: machines without a Node. */
-  unjoined: ReadonlyMap<string, number>;
+  unjoined: ReadonlyMap<string, Awaited>;
   /** Machines included in the group's size that the cloud has not created yet, oldest first. */
-  unmade: readonly number[];
+  unmade: readonly Awaited[];
   lost: number;
   failures: number;
   /** The message of the last failure. */
@@ -45,11 +53,8 @@ export class GroupHistory {
     const gapMs = nowMs - this.#observedMs;
     this.#observedMs = nowMs;
     if (gapMs > forgetAfterMs) this.#pasts.clear();
-    const shifted = (sinceMs: number) => Math.max(sinceMs + gapMs, nowMs - joinMs + confirmMs);
-    for (const past of this.#pasts.values()) {
-      past.unjoined = new Map([...past.unjoined].map(([id, sinceMs]) => [id, shifted(sinceMs)]));
-      past.unmade = past.unmade.map(shifted);
-    }
+    for (const machine of [...this.#pasts.values()].flatMap(awaitedOf))
+      machine.sinceMs = Math.max(machine.sinceMs + gapMs, nowMs - joinMs + confirmMs);
   }
 
   /** Updates the history and returns the groups, those with the fewest failures first. */
@@ -67,7 +72,7 @@ export class GroupHistory {
   /** Returns the machines that exist but have not joined in time. */
   lostMachines(nowMs: number): LostMachine[] {
     return [...this.#pasts].flatMap(([group, { unjoined }]) =>
-      [...unjoined].filter(([, sinceMs]) => isLate(sinceMs, nowMs)).map(([providerId]) => ({ group, providerId })),
+      [...unjoined].filter(([, machine]) => isLate(machine, nowMs)).map(([providerId]) => ({ group, providerId })),
     );
   }
 
@@ -91,17 +96,22 @@ export class GroupHistory {
     const joined = new Set(joinedOf(group, nodes).map(({ spec }) => spec!.providerID!));
     if ([...past.unjoined.keys()].some((id) => joined.has(id))) past.failures = 0;
     const missing = group.providerIds.filter((id) => !joined.has(id));
-    past.unjoined = new Map(missing.map((id) => [id, past.unjoined.get(id) ?? nowMs]));
+    past.unjoined = new Map(missing.map((id) => [id, past.unjoined.get(id) ?? { sinceMs: nowMs }]));
     const count = Math.max(0, group.size - group.providerIds.length);
     const known = past.unmade.slice(Math.max(0, past.unmade.length - count));
-    past.unmade = [...known, ...Array.from({ length: count - known.length }, () => nowMs)];
-    const lost = [...past.unjoined.values(), ...past.unmade].filter((sinceMs) => isLate(sinceMs, nowMs)).length;
-    if (lost > past.lost)
-      this.failed(group.id, `${lost} of its machines have not joined within ${joinMs / 60_000} minutes`, nowMs);
-    past.lost = lost;
+    past.unmade = [...known, ...Array.from({ length: count - known.length }, () => ({ sinceMs: nowMs }))];
+    const lost = awaitedOf(past).filter((machine) => isLate(machine, nowMs));
+    if (lost.some(({ isCounted }) => !isCounted))
+      this.failed(group.id, `${lost.length} of its machines have not joined within ${joinMs / 60_000} minutes`, nowMs);
+    for (const machine of lost) machine.isCounted = true;
+    past.lost = lost.length;
   }
 }
 
-function isLate(sinceMs: number, nowMs: number): boolean {
+function awaitedOf({ unjoined, unmade }: Past): Awaited[] {
+  return [...unjoined.values(), ...unmade];
+}
+
+function isLate({ sinceMs }: Awaited, nowMs: number): boolean {
   return nowMs - sinceMs >= joinMs;
 }

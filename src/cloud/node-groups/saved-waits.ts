@@ -2,7 +2,7 @@
  * Saves the timers of a scale-down in annotations of the Node, so that the next leader continues them. Time without a
  * leader does not count. Pure.
  */
-import type { Node } from '../../api/generated/types/core-v1.ts';
+import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 
 const annotations = {
   /** How long the node has been underutilized. */
@@ -11,6 +11,8 @@ const annotations = {
   drain: 'trimast.io/drain-waited-seconds',
 } as const;
 const saveIntervalMs = 60_000;
+/** A new leader observes an underutilized node for at least this long, unless the whole idle time is shorter. */
+const confirmMs = 60_000;
 
 type Wait = keyof typeof annotations;
 
@@ -18,6 +20,18 @@ type Wait = keyof typeof annotations;
 export function savedWaitMs({ metadata }: Node, wait: Wait): number {
   const waitedMs = Number(metadata?.annotations?.[annotations[wait]]) * 1000;
   return Number.isFinite(waitedMs) && waitedMs > 0 ? waitedMs : 0;
+}
+
+/**
+ * Returns the idle time from which a new leader continues. The saved time may be stale: a leader of an older version,
+ * or one that cannot list the groups, does not clear it when the node gets busy. So it is limited to the age of the
+ * newest of the node's `pods`, and leaves time to observe the node. `nowMs` is wall-clock time.
+ */
+export function resumedIdleMs(node: Node, pods: readonly Pod[], idleMs: number, nowMs: number): number {
+  const agesMs = pods.map(
+    ({ metadata, status }) => nowMs - (Date.parse(status?.startTime ?? metadata?.creationTimestamp ?? '') || 0),
+  );
+  return Math.max(0, Math.min(savedWaitMs(node, 'idle'), idleMs - confirmMs, ...agesMs));
 }
 
 /** Returns the annotations to change, where null removes one. `waitedMs` is zero for a timer that is not running. */

@@ -20,7 +20,7 @@ import type { Surroundings } from './forecast.ts';
 import { isLeaving, isReady, isSilent, joinedOf, reopened } from './machines.ts';
 import { News } from './news.ts';
 import { isEmpty } from './pods.ts';
-import { savedWaitMs, waitsToSave } from './saved-waits.ts';
+import { resumedIdleMs, savedWaitMs, waitsToSave } from './saved-waits.ts';
 
 /**
  * The delay between tainting a node and removing it, so that bindings already decided by the scheduler arrive first.
@@ -91,7 +91,7 @@ export class Shrinking {
           if (isLeaving(node)) await this.#close(node, false);
           continue;
         }
-        const its = this.#idle.get(uid) ?? this.#startWaiting(node, nowMs);
+        const its = this.#idle.get(uid) ?? this.#startWaiting(node, podsOf(node), nowMs);
         idle.set(uid, its);
         const waitMs = its.sinceMs + this.#idleMs - nowMs;
         if (waitMs > 0) waits.push(waitMs);
@@ -119,8 +119,11 @@ export class Shrinking {
    * Starts a node's timers. Saved timers are continued only in a leader's first pass: if a node becomes idle in a later
    * pass, this leader has seen it in use.
    */
-  #startWaiting(node: Node, nowMs: number): Idle {
-    if (!isLeaving(node)) return { sinceMs: nowMs - (this.#isFirstPass ? savedWaitMs(node, 'idle') : 0) };
+  #startWaiting(node: Node, pods: readonly Pod[], nowMs: number): Idle {
+    if (!isLeaving(node)) {
+      const waitedMs = this.#isFirstPass ? resumedIdleMs(node, pods, this.#idleMs, this.#context.clock.nowMs()) : 0;
+      return { sinceMs: nowMs - waitedMs };
+    }
     // The node already has the scale-down taint, usually from a previous leader, so its idle time has passed.
     const stalledMs = this.#isFirstPass ? savedWaitMs(node, 'drain') : 0;
     return { sinceMs: Number.NEGATIVE_INFINITY, ...(stalledMs > 0 && { movedAtMs: nowMs - stalledMs }) };
