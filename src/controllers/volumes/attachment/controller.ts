@@ -136,7 +136,8 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
         await client.patch<VolumeAttachment>(resources.volumeAttachments, { name }, 'merge', patch),
       );
     } catch (error) {
-      // The stock Kubernetes role for this controller does not allow patching. The next leader then restarts the wait.
+      // Ignore Forbidden, because the stock Kubernetes role for this controller does not allow patching. The next
+      // leader then restarts the wait.
       if (!isReason(error, 'NotFound') && !isReason(error, 'Forbidden')) throw error;
     }
   }

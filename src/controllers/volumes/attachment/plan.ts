@@ -59,7 +59,7 @@ export function planAttachments(volume: PersistentVolume, world: AttachmentWorld
   };
 }
 
-/** Returns how long to wait before detaching, or 0 if it is safe now. */
+/** Returns how long to wait before detaching, or 0 if the volume may be detached now. */
 function detachWaitMs(volume: PersistentVolume, { spec }: VolumeAttachment, world: AttachmentWorld): number {
   const node = world.node(spec.nodeName);
   const { nowMs } = world;
