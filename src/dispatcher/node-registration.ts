@@ -92,11 +92,14 @@ async function find(client: ApiClient, name: string): Promise<Node | undefined> 
 
 async function create(client: ApiClient, name: string, hello: Node): Promise<Node> {
   const { labels, annotations } = hello.metadata ?? {};
+  const volumesInUse = hello.status?.volumesInUse;
   const node: Node = {
     apiVersion: 'v1',
     kind: 'Node',
     metadata: { name, labels, annotations },
     spec: hello.spec ?? {},
+    // A deleted Node may return with mounted volumes, which would be detached if it did not list them from the start.
+    ...(volumesInUse && { status: { volumesInUse } }),
   };
   try {
     return await client.create<Node>(resources.nodes, node);
