@@ -3,7 +3,7 @@ import { canonicalJson } from '../canonical-json.ts';
 import type { FieldError, Strategy, StrategyContext } from '../definition.ts';
 import type { KubernetesObject, TypedObject } from '../types.ts';
 
-/** A strategy written against the kind's own type. The generic path only ever hands it objects of that kind. */
+/** A strategy written against the kind's own type. The API server only calls it with objects of that kind. */
 export interface TypedStrategy<T> {
   setDefaults?(object: T): void;
   prepareForCreate?(object: T, context: StrategyContext): void;
@@ -33,7 +33,7 @@ export function typedStrategy<T extends TypedObject>(strategy: TypedStrategy<T>)
   return strategy as unknown as Strategy;
 }
 
-/** Equal as JSON; `undefined` counts as absent. */
+/** Whether two values are equal as JSON. A field that is `undefined` counts as absent. */
 export function sameJson(a: unknown, b: unknown): boolean {
   return a === b || canonicalJson(a) === canonicalJson(b);
 }

@@ -1,4 +1,4 @@
-/** Tests the warnings for accepted objects, which are worded as in Kubernetes. */
+/** Tests the warnings about accepted objects. The warnings are worded as in Kubernetes. */
 import { expect, test } from 'vitest';
 import { createCa, issueCertificate } from '../../pki/certificate-authority.ts';
 import type { KubernetesObject } from '../types.ts';

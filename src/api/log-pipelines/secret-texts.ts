@@ -1,4 +1,4 @@
-/** Secret references in output settings: `{secretKeyRef: {name, key}}` may replace any string. Pure. */
+/** Secret references in the output settings of a LogPipeline: `{secretKeyRef: {name, key}}` may replace any string. */
 import type { LogPipelineOutput, LogPipelineSpec, SecretText } from './types.ts';
 
 /** Names of the Secrets that a pipeline needs, each once. */

@@ -90,7 +90,10 @@ export interface LogPipelineProblem {
   readonly since: string;
 }
 
-/** The maximum length of `status.dropped.nodes`. A new node evicts the one with the oldest drop. */
+/**
+ * The maximum length of `status.dropped.nodes`. If the list is full, a new entry replaces that of the node whose latest
+ * drop is oldest.
+ */
 export const maxDroppingNodes = 5_000;
 
 /** The number of dropped events across all nodes, and the latest drop. */

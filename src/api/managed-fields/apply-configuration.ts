@@ -25,11 +25,11 @@ import { fieldsOf, withNamedFields } from './to-fields.ts';
 import { Comparisons, trackUpdate, type Writer, withoutUnowned } from './track-update.ts';
 import type { Versions } from './versions.ts';
 
-/** The manager that owns the existing fields of an object without managed fields. */
+/** The manager that is given the existing fields when an apply finds an object without managed fields. */
 export const beforeFirstApply = 'before-first-apply';
 
 export interface Applied {
-  /** The object in the request's version. Removed parts may be null. */
+  /** The object in the request's version. A map or list that became empty by the removal of fields may be null. */
   readonly object: KubernetesObject;
   readonly managers: readonly Manager[];
 }

@@ -8,7 +8,7 @@ import { itemElement } from './path-element.ts';
 import { asList, asMap, hasKeys, type JsonMap, memberOf, sameValue } from './values.ts';
 
 export interface Comparison {
-  /** Modified or added. */
+  /** The paths that were modified or added. */
   readonly changed: FieldSet;
   readonly removed: FieldSet;
 }
@@ -48,7 +48,7 @@ function elementOf(type: MapType, key: string): string {
 }
 
 class Comparer {
-  /** The result of the last comparison; undefined if empty. */
+  /** The changed and removed paths of the last comparison; each is undefined if empty. */
   changed: FieldSet | undefined;
   removed: FieldSet | undefined;
 

@@ -59,14 +59,14 @@ function unionNode(a: FieldSet, b: FieldSet): FieldSet {
   return nodeOf(member, union(withoutSelf(a), withoutSelf(b))) ?? emptyFields;
 }
 
-/** Returns the paths of `a` that are not in `b`. Children of a path in `b` are kept. */
+/** Returns the paths of `a` that are not in `b`. Removing a path does not remove the paths below it. */
 export function difference(a: FieldSet, b: FieldSet): FieldSet {
   return combine(a, b, (left, right) =>
     nodeOf(isMember(left) && !isMember(right), difference(below(left), below(right))),
   );
 }
 
-/** Paths of `a` that are neither in `b` nor below a path of `b`. */
+/** Returns the paths of `a` that are neither in `b` nor below a path of `b`. */
 export function recursiveDifference(a: FieldSet, b: FieldSet): FieldSet {
   return combine(a, b, (left, right) => {
     if (isMember(right)) return undefined;
@@ -78,7 +78,10 @@ function below(node: FieldSet): FieldSet {
   return withoutSelf(node);
 }
 
-/** Returns `a` with `change` applied to every element that both sets have. */
+/**
+ * Returns `a` with `change` applied to every element that both sets have. An element is removed if `change` returns
+ * undefined.
+ */
 function combine(
   a: FieldSet,
   b: FieldSet,

@@ -104,7 +104,7 @@ function asResource(schema: StructuralSchema): StructuralSchema {
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** Extensions of structural schemas. */
+/** A structural schema, as used by CustomResourceDefinitions, with its Kubernetes extensions. */
 interface StructuralSchema extends Schema {
   readonly 'x-kubernetes-preserve-unknown-fields'?: boolean;
   readonly 'x-kubernetes-int-or-string'?: boolean;

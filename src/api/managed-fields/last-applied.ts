@@ -17,7 +17,8 @@ export const lastAppliedAnnotation = 'kubectl.kubernetes.io/last-applied-configu
 export const kubectlManager = 'kubectl';
 
 /**
- * Returns the fields in the annotation that are unchanged in the object, or undefined if there is no usable annotation.
+ * Returns the fields in the last-applied annotation that are unchanged in the object. Returns undefined if the
+ * annotation is missing, invalid or for another API version.
  */
 export function fieldsFromLastApplied(
   type: FieldType,

@@ -529,8 +529,8 @@ describe('properties of generated configurations', () => {
 type Configuration = Partial<Record<string, unknown>>;
 
 /**
- * Returns a half that shares no field with the other: each atomic value goes to one side, and maps and lists get
- * distinct keys.
+ * Returns one applier's half of a configuration, which shares no field with the other applier's half: `sides` selects
+ * the atomic values, and `prefix` and `field` keep the keys of maps, lists and structs distinct.
  */
 function half(whole: Configuration, prefix: string, field: string, sides: readonly boolean[]): Configuration {
   const { map, set, named, struct } = whole as {

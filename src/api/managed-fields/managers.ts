@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes `metadata.managedFields`, which has one entry per manager name, operation and subresource, and
- * for the Update operation also per API version.
+ * Encodes and decodes `metadata.managedFields`. The list has one entry for each combination of manager name, operation
+ * and subresource. Update entries are also separate for each API version.
  */
 import type { ManagedFieldsEntry } from '../generated/types/meta-v1.ts';
 import { emptyFields, type FieldSet, isEmptySet, union } from './field-set.ts';

@@ -33,14 +33,14 @@ function mergeMaps(type: MapType, live: unknown, applied: unknown): unknown {
 }
 
 /**
- * Merges the items of both lists. Applied items keep their applied order. Items only in `live` keep their position
- * relative to the preceding shared items, ahead of new ones.
+ * Merges the items of both lists. Applied items keep their order in `applied`. An item that is only in `live` stays
+ * after the shared item that preceded it, and comes before newly added items.
  */
 function mergeLists(type: ListType, live: readonly unknown[], applied: readonly unknown[]): unknown[] {
   const left = keyed(type, live);
   const right = keyed(type, applied);
   const inLive = new Map<string, unknown>();
-  // Duplicate live items are replaced rather than merged.
+  // If `live` has duplicates of an item, the applied item replaces them instead of being merged with them.
   for (const { element, item } of left) inLive.set(element, inLive.has(element) ? undefined : item);
   const inApplied = new Set(right.map(({ element }) => element));
   const shared = right.map(({ element }) => element).filter((element) => inLive.has(element));

@@ -6,7 +6,7 @@ import { emptyFields, type FieldSet, isEmptySet, isMember, type MutableFieldSet,
 import type { FieldType } from './field-type.ts';
 import { elementType } from './to-fields.ts';
 
-/** Returns the same set if nothing changes. */
+/** Returns the set adapted to `type`, or `set` itself if nothing changes. */
 export function reconcileSet(type: FieldType | undefined, set: FieldSet): FieldSet {
   let result: MutableFieldSet | undefined;
   for (const element in set) {

@@ -5,7 +5,10 @@ import { type FieldType, fieldTypeOf, typeOfValue } from './field-type.ts';
 import { itemElement } from './path-element.ts';
 import { isMap } from './values.ts';
 
-/** A map or list that ends up empty becomes null. `value` is not mutated, but the result shares parts with it. */
+/**
+ * Returns `value` without the paths in `set`. A map or list that ends up empty becomes null. `value` is not mutated,
+ * but the result shares parts with it.
+ */
 export function removeFields(type: FieldType, value: unknown, set: FieldSet): unknown {
   const actual = typeOfValue(type, value);
   if (actual.kind === 'scalar') return value;

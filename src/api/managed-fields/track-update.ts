@@ -32,7 +32,9 @@ const unownedMetadata = [
   'resourceVersion',
 ];
 
-/** Fields that never have an owner: apiVersion, kind and server-managed metadata. */
+/**
+ * Paths that never have an owner: apiVersion, kind, `metadata` itself, and the metadata fields in `unownedMetadata`.
+ */
 const stripped: FieldSet = {
   ...Object.fromEntries(unowned.map((field) => [`f:${field}`, {}])),
   'f:metadata': { '.': {}, ...Object.fromEntries(unownedMetadata.map((field) => [`f:${field}`, {}])) },
@@ -42,7 +44,7 @@ export function withoutUnowned(fields: FieldSet): FieldSet {
   return difference(fields, stripped);
 }
 
-/** The manager name for a writer that gave none. */
+/** The manager name for a request that does not name its field manager. */
 export const unknownManager = 'unknown';
 
 /**
@@ -62,7 +64,7 @@ function entryOf(writer: Writer, fields: FieldSet): Manager {
 }
 
 /**
- * Returns the updated managers, or undefined if the object did not change.
+ * Returns the updated managers, or undefined if the write changed no field that can have an owner.
  *
  * @param managers the stored managers, or those that the client sent
  */
@@ -117,7 +119,7 @@ export class Comparisons {
     this.#ignored = ignored;
   }
 
-  /** Undefined for a version that is not served. */
+  /** Returns the change as seen in `apiVersion`, or undefined if that version is not served. */
   of(apiVersion: string) {
     if (this.#known.has(apiVersion)) return this.#known.get(apiVersion);
     const before = this.#versions.convert(this.#before, apiVersion);

@@ -18,7 +18,7 @@ export function asList(value: unknown): readonly unknown[] {
 const noMap: JsonMap = Object.freeze({});
 const noList: readonly unknown[] = Object.freeze([]);
 
-/** Ignores inherited properties, because a key such as a label may be named `constructor`. */
+/** Returns `map[key]`, ignoring inherited properties, because a key such as a label may be named `constructor`. */
 export function memberOf(map: JsonMap, key: string): unknown {
   const value = map[key];
   if (typeof value === 'function' || (key === '__proto__' && !Object.hasOwn(map, key))) return undefined;

@@ -1,4 +1,4 @@
-/** Arithmetic on addresses of both families. Pure. */
+/** Arithmetic on IPv4 and IPv6 addresses and address ranges. */
 import { isIP, isIPv4 } from 'node:net';
 import { parseCidr } from './ip.ts';
 

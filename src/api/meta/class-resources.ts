@@ -1,6 +1,4 @@
-/**
- * Extended resources that a DeviceClass provides: a pod requests `example.com/gpu: 1` and gets a ResourceClaim. Pure.
- */
+/** Extended resources that a DeviceClass provides: a pod requests `example.com/gpu: 1` and gets a ResourceClaim. */
 import type { DeviceClass, ResourceClaim } from '../generated/types/resource-v1.ts';
 import { deviceClassResourcePrefix, isExtendedResource } from './extended-resources.ts';
 
@@ -12,8 +10,9 @@ export function canBeDeviceResource(name: string): boolean {
 }
 
 /**
- * Maps each extended resource name to the name of the DeviceClass that provides it. If several classes declare the same
- * resource name, the newest wins, then the first by name.
+ * Maps each extended resource name to the name of the DeviceClass that provides it, including the implicit resource
+ * name that every class has. If several classes declare the same resource name, the newest wins, then the first by
+ * name.
  */
 export function classesByResource(classes: readonly DeviceClass[]): Map<string, string> {
   const created = ({ metadata }: DeviceClass) => Date.parse(metadata?.creationTimestamp ?? '') || 0;

@@ -1,4 +1,4 @@
-/** Selects the default class for an object that names none. Pure. */
+/** Selects the default class, such as the default StorageClass, for an object that names no class. */
 import type { TypedObject } from '../types.ts';
 
 const storageAnnotations = [

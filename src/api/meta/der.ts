@@ -12,7 +12,7 @@ export interface DerElement {
   readonly content: Buffer;
 }
 
-/** The elements that follow each other in `der`; undefined unless they fill it exactly. */
+/** Splits `der` into consecutive elements. Returns undefined unless they fill it exactly. */
 export function derElements(der: Buffer): DerElement[] | undefined {
   const elements: DerElement[] = [];
   for (let at = 0; at < der.length; ) {

@@ -1,4 +1,4 @@
-/** Helpers for ResourceClaims and their pods, shared by the scheduler and the controller. Pure. */
+/** Helpers for ResourceClaims and their pods, shared by the API server, the scheduler, controllers and the agent. */
 import type { Pod } from '../generated/types/core-v1.ts';
 import type {
   DeviceRequest,
@@ -58,7 +58,10 @@ export function isProtected({ metadata }: ResourceClaim): boolean {
 
 const noNames: readonly string[] = [];
 
-/** Names of all claims that the pod uses, including the one for its extended resources. */
+/**
+ * Returns the names of the ResourceClaims that the pod uses, including the one for its extended resources. Claims that
+ * have not been generated from their template yet are omitted.
+ */
 export function claimNamesOf(pod: Pod): readonly string[] {
   const uses = deviceClaimsOf(pod);
   const extended = pod.status?.extendedResourceClaimStatus?.resourceClaimName;

@@ -1,4 +1,4 @@
-/** Device taints and tolerations, as the scheduler and the eviction controller both apply them. Pure. */
+/** Device taints and tolerations, shared by the scheduler and the device taint eviction controller. */
 import type { DeviceTaint, DeviceTaintRule, DeviceToleration } from '../generated/types/resource-v1.ts';
 
 /** The DeviceTaintRule resource. API servers before Kubernetes 1.37 do not serve it in v1. */
@@ -12,13 +12,16 @@ export interface DeviceName {
 
 export const deviceId = ({ driver, pool, device }: DeviceName): string => `${driver}/${pool}/${device}`;
 
-/** An empty key or effect matches every key or effect. */
+/** Whether the toleration matches the taint. A toleration's empty key or effect matches every key or effect. */
 export function toleratesDeviceTaint({ key, operator, value, effect }: DeviceToleration, taint: DeviceTaint): boolean {
   if ((effect && effect !== taint.effect) || (key && key !== taint.key)) return false;
   return operator === 'Exists' || (value ?? '') === (taint.value ?? '');
 }
 
-/** An unknown effect counts as `None`, because a newer API server may have accepted it. */
+/**
+ * Whether the taint is NoSchedule or NoExecute and is not tolerated. An unknown effect, which a newer API server may
+ * have accepted, counts as `None`.
+ */
 export function preventsAllocation(taint: DeviceTaint, tolerations: readonly DeviceToleration[] = []): boolean {
   if (taint.effect !== 'NoSchedule' && taint.effect !== 'NoExecute') return false;
   return !tolerations.some((toleration) => toleratesDeviceTaint(toleration, taint));

@@ -1,4 +1,7 @@
-/** Field selectors (`status.phase!=Running,spec.nodeName=a`): equality on the few fields that a kind offers. */
+/**
+ * Field selectors (`status.phase!=Running,spec.nodeName=a`): equality and inequality tests on the few fields that a
+ * kind supports.
+ */
 import type { ResourceDefinition } from '../definition.ts';
 import { ApiError } from '../status.ts';
 import type { KubernetesObject } from '../types.ts';
@@ -22,7 +25,10 @@ export function parseFieldSelector(text: string): FieldTerms {
     .map((part) => parseTerm(text, part));
 }
 
-/** Refuses fields that the kind does not offer. @throws ApiError BadRequest `field label not supported: X` */
+/**
+ * Refuses fields that the kind does not support in selectors. @throws ApiError BadRequest `field label not supported:
+ * X`
+ */
 export function checkFieldSelector(terms: FieldTerms, definition: ResourceDefinition): void {
   for (const { field } of terms) {
     if (field === 'metadata.name' || (field === 'metadata.namespace' && definition.namespaced)) continue;

@@ -1,4 +1,4 @@
-/** Names from `metadata.generateName`. */
+/** Generates object names from `metadata.generateName`. */
 
 /** The Kubernetes alphabet, without vowels (to avoid words) and easily confused characters. */
 export const nameSuffixAlphabet = 'bcdfghjklmnpqrstvwxz2456789';

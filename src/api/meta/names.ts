@@ -102,7 +102,7 @@ export const validLabelValue = rule(
   ),
 );
 
-/** Label and annotation keys, finalizers: `name` or `prefix/name`. */
+/** Validates a qualified name, `name` or `prefix/name`, as used for label keys, annotation keys and finalizers. */
 export function validQualifiedName(text = ''): string | undefined {
   const parts = text.split('/');
   const name = parts.at(-1)!;
@@ -119,7 +119,7 @@ export function validQualifiedName(text = ''): string | undefined {
   return qualifiedNamePart(name);
 }
 
-/** Keys of ConfigMaps and Secrets. */
+/** Validates a key of a ConfigMap or Secret. */
 export function validConfigMapKey(text = ''): string | undefined {
   if (text.length > maxSubdomainLength) return tooLong(maxSubdomainLength);
   if (!new RegExp(`^${configMapKey}$`).test(text)) {
@@ -161,7 +161,7 @@ export function validPathSegment(text: string): string | undefined {
 
 const portNamePattern = /^[a-z0-9-]+$/;
 
-/** IANA service names, as container and service ports use them. */
+/** Validates an IANA service name, the format of named container ports. */
 export function validPortName(text: string): string | undefined {
   if (text.length > 15) return 'must be no more than 15 characters';
   if (!portNamePattern.test(text)) {

@@ -1,4 +1,4 @@
-/** Matches nodes against node selectors. Pure. */
+/** Matches nodes against node selectors. */
 import type { NodeSelectorRequirement, NodeSelectorTerm } from '../generated/types/core-v1.ts';
 
 export interface SelectableNode {
@@ -6,7 +6,7 @@ export interface SelectableNode {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** Terms are alternatives; a term without requirements matches nothing (Kubernetes API, `NodeSelector`). */
+/** Whether the node matches at least one term. As in Kubernetes, a term without requirements matches nothing. */
 export function matchesAnyTerm(terms: readonly NodeSelectorTerm[], node: SelectableNode): boolean {
   return terms.some((term) => matchesTerm(term, node));
 }

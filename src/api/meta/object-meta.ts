@@ -151,7 +151,10 @@ function validateOwners(metadata: ObjectMeta): FieldError[] {
   return errors;
 }
 
-/** Replaces the trailing dash of a generateName prefix, which is valid because random characters will follow it. */
+/**
+ * Replaces the trailing dash of a generateName prefix with a letter for validation. The dash is allowed there, because
+ * random characters will follow it.
+ */
 function maskTrailingDash(name: string): string {
   return name.length > 1 && name.endsWith('-') ? `${name.slice(0, -1)}a` : name;
 }

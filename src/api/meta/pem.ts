@@ -1,4 +1,4 @@
-/** Reads PEM text (RFC 7468) as Go's `encoding/pem` does: text between the blocks and malformed blocks are skipped. */
+/** Reads PEM text (RFC 7468) as Go's `encoding/pem` does: it skips malformed blocks and any text between blocks. */
 import { X509Certificate } from 'node:crypto';
 
 export interface PemBlock {

@@ -1,6 +1,7 @@
 /**
- * The `clusterTrustBundle` and `podCertificate` sources of projected volumes, and the two kinds of assignment item that
- * a master sends to a node for them. Both kinds are assigned in the pod's namespace. Pure.
+ * The `clusterTrustBundle` and `podCertificate` sources of projected volumes, and the two kinds of item in which a
+ * master sends their content to a node as part of the node's assignments. Both kinds of item are in the pod's
+ * namespace.
  */
 
 import type { PodCertificateRequestStatus } from '../generated/types/certificates-v1.ts';
@@ -22,7 +23,7 @@ export interface TrustAnchors {
   readonly bundles: number;
   /** The certificates of the matching bundles, without duplicates. */
   readonly pem: string;
-  /** Set if the certificates could not be sent, and holds the reason. */
+  /** The reason why the certificates could not be sent. Absent if they were sent. */
   readonly problem?: string;
 }
 

@@ -1,6 +1,7 @@
 /**
- * The one list of the API objects that a pod references. The dispatcher sends a node these objects, the node authorizer
- * lets it read them, and admission refuses a mirror pod that has any. Pure.
+ * Finds the API objects that a pod references. The dispatcher sends the referenced Secrets and ConfigMaps to the pod's
+ * node, and the node authorizer lets that node read them. Admission refuses a node's mirror pod that references any
+ * object.
  */
 import type { Container, Pod, PodSpec, Volume, VolumeProjection } from '../generated/types/core-v1.ts';
 
@@ -114,7 +115,10 @@ export function referencedNamesOf({ spec }: Pick<Pod, 'spec'>): ReferencedNames 
   return found;
 }
 
-/** The first kind of API object that the pod needs; undefined if it needs none. */
+/**
+ * Returns the first API resource that the pod references, worded for the error about mirror pods. Returns undefined if
+ * it references none.
+ */
 export function apiReferenceOf({ spec }: Pick<Pod, 'spec'>): string | undefined {
   if (!spec) return undefined;
   if (spec.serviceAccountName) return 'serviceaccounts';

@@ -37,7 +37,7 @@ const known = new Map<string, Quantity>();
 const maxKnown = 1_024;
 const maxKnownLength = 16;
 
-/** @throws QuantityError with upstream's wording. */
+/** @throws QuantityError worded as in Kubernetes */
 export function parseQuantity(text: string): Quantity {
   const before = known.get(text);
   if (before) return before;

@@ -9,7 +9,10 @@ const message = 'deprecated since v1.30; use the "appArmorProfile" field instead
 
 type Annotations = Readonly<Record<string, string>>;
 
-/** The warnings for each converted pod, recorded because the resulting fields look like user-written ones. */
+/**
+ * The deprecation warnings of each converted pod. They are recorded during conversion, because the resulting fields
+ * cannot be told apart from fields that the user set.
+ */
 const taken = new WeakMap<object, string[]>();
 
 /** Copies the AppArmor annotations into the containers' fields, in place. */

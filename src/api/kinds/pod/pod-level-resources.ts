@@ -25,8 +25,9 @@ function exceeds(total: Quantity | undefined, amount: string | number | undefine
 }
 
 /**
- * Completes the pod's requests and limits from its containers, in place. It runs on creation and resize, after
- * admission has added containers and their resources. Templates and stored pods get no such defaults.
+ * Fills in missing pod-level requests and limits from the containers, in place, unless the pod sets none at all. It
+ * runs on creation and resize, after admission has added containers and their resources. Templates and other pod
+ * updates get no such defaults.
  */
 export function setPodLevelDefaults(spec: PodSpec): void {
   if (!hasAmounts(spec.resources)) return;

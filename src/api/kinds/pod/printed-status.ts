@@ -44,7 +44,10 @@ export function printedStatus(pod: Pod): PrintedStatus {
   return { ready: `${ready}/${total}`, status: word, restarts: formatRestarts(restarts) };
 }
 
-/** Scans up to the first unfinished init container. `word` is undefined if all have finished. */
+/**
+ * Scans the init containers up to the first one that blocks the pod. `word` is undefined if each has succeeded or is a
+ * started sidecar.
+ */
 function initState(statuses: readonly ContainerStatus[], inits: readonly Container[], sidecars: ReadonlySet<string>) {
   let ready = 0;
   let restarts: Restarts = { count: 0, lastMs: 0 };

@@ -1,4 +1,7 @@
-/** The `pods/NAME/resize` subresource, which changes only the CPU and memory of a pod and its containers. */
+/**
+ * The `pods/NAME/resize` subresource, which changes only the CPU and memory of a pod and its containers, and the
+ * containers' `resizePolicy`.
+ */
 import type { FieldError } from '../../definition.ts';
 import type { Container, Pod, PodSpec, ResourceRequirements } from '../../generated/types/core-v1.ts';
 import { fieldForbidden, fieldInvalid } from '../../meta/field-error.ts';
@@ -49,7 +52,7 @@ export function validateResize(pod: Pod, old: Pod): FieldError[] {
     return [fieldForbidden('', 'static pods cannot be resized')];
   }
   if (old.spec.os?.name === 'windows') return [fieldForbidden('', 'windows pods cannot be resized')];
-  // Ignore errors that the stored pod already has, because an earlier release may have accepted it.
+  // Ignore errors that the stored pod already has, because an earlier release may have accepted that pod.
   const known = new Set(validatePod(old).map((error) => JSON.stringify(error)));
   const errors = validatePod(pod).filter((error) => !known.has(JSON.stringify(error)));
   if (errors.length === 0 && qosClass(pod) !== (old.status?.qosClass ?? qosClass(old))) {

@@ -63,8 +63,9 @@ function asWarning({ field, message }: FieldError): string {
 }
 
 /**
- * Reports Bidirectional propagation in an unprivileged container. A warning is enough: the agent applies it only to a
- * container that is allowed to mount, which Pod Security forbids at `baseline` and above.
+ * Reports Bidirectional propagation in an unprivileged container. A warning is enough: the agent applies that
+ * propagation only to a container that may mount file systems, and Pod Security forbids such containers at `baseline`
+ * and above.
  */
 function validatePropagation({ container, field }: PlacedContainer): FieldError[] {
   if (container.securityContext?.privileged) return [];

@@ -1,7 +1,7 @@
 /**
  * Validation of `volumeDevices`. A container runtime that is given a directory as a device grants access to every
- * device node in it. Pod Security therefore relies on this check to allow only claims and hostPath volumes, and itself
- * forbids hostPath volumes at `baseline` and above.
+ * device node in that directory. This check therefore allows only claims (including ephemeral volumes) and hostPath
+ * volumes. Pod Security relies on it, and forbids hostPath volumes at `baseline` and above.
  */
 import type { FieldError } from '../../definition.ts';
 import type { Container, Volume } from '../../generated/types/core-v1.ts';
@@ -37,8 +37,8 @@ export function validateDevices(
 }
 
 /**
- * Returns the device errors that only cause warnings. A hostPath volume works as a device, and so does one volume at
- * two paths. No device node is created at a path that is already in use.
+ * Returns the device errors that only cause warnings. They are harmless: a hostPath volume works as a device, one
+ * volume can appear at two paths, and no device node is created at a path that is already in use.
  */
 export function toleratedDeviceErrors(
   { volumeDevices, volumeMounts = [] }: Container,

@@ -27,7 +27,7 @@ export function validateEnv(container: Pick<Container, 'env' | 'envFrom'>, field
   ];
 }
 
-/** A `fileKeyRef` must name a volume of the pod. */
+/** A `fileKeyRef` must name a volume of the pod, a key, and a path without `..` segments. */
 export function validateEnvFiles(
   { env }: Container,
   volumes: readonly Volume[] | undefined,

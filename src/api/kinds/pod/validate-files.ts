@@ -33,7 +33,9 @@ export function toleratedModeErrors(volume: Volume, field: string): FieldError[]
   return modeErrors(volume, field, permissionBits);
 }
 
-/** Checks the range of a file mode. The message uses octal, as users do. */
+/**
+ * Checks that a file mode is between 0 and `max`. The message states the range in octal, the usual notation for modes.
+ */
 export function fileMode(field: string, mode: number | undefined, max = permissionBits): FieldError[] {
   if (mode === undefined || (mode >= 0 && mode <= max)) return [];
   return [fieldInvalid(field, mode, 'must be a number between 0 and 0777 (octal), both inclusive')];

@@ -11,8 +11,8 @@ export function isOneLine(text: string): boolean {
 }
 
 /**
- * Returns a list that holds the text without trailing white space, such as the line break that ends a YAML block. The
- * list is empty if the text still has a line break or another control character except a tab.
+ * Returns `[text]` with trailing white space removed, such as the line break that ends a YAML block. Returns `[]` if
+ * the trimmed text still has a line break or another control character except a tab.
  */
 export function asOneLine(text: string): [string] | [] {
   const line = text.trimEnd();

@@ -1,6 +1,6 @@
 /**
- * The names of seccomp and AppArmor profiles. Pod Security trusts `Localhost` to mean a profile that an administrator
- * installed.
+ * Validation of the names of seccomp and AppArmor profiles. Pod Security trusts `Localhost` to mean a profile that an
+ * administrator installed, so a name must not be able to select any other profile.
  */
 import type { FieldError } from '../../definition.ts';
 import type { SecurityContext } from '../../generated/types/core-v1.ts';

@@ -50,7 +50,7 @@ export function validateScheduling(spec: PodSpec, field: string): FieldError[] {
   ];
 }
 
-/** Rejects constraints with the same topologyKey and whenUnsatisfiable. */
+/** Rejects two constraints that agree in both topologyKey and whenUnsatisfiable. */
 function repeatedConstraints(constraints: readonly TopologySpreadConstraint[] = [], field: string): FieldError[] {
   const same = (a: TopologySpreadConstraint, b: TopologySpreadConstraint) =>
     a.topologyKey === b.topologyKey && a.whenUnsatisfiable === b.whenUnsatisfiable;

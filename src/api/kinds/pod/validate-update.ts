@@ -39,8 +39,8 @@ export function validatePodUpdate(pod: Pod, old: Pod): FieldError[] {
     errors.push(fieldForbidden('spec.schedulingGates', 'only deletion is allowed, but found new scheduling gate'));
   }
   const gated = gates.size > 0;
-  // A gated pod may add nodeSelector entries but not change existing ones, because admission has added those of the
-  // pod's RuntimeClass.
+  // A pod with scheduling gates may add nodeSelector entries but not change or remove existing ones, because admission
+  // may have added them for the pod's RuntimeClass.
   const { nodeSelector } = pod.spec;
   if (gated && Object.entries(old.spec.nodeSelector ?? {}).some(([key, value]) => nodeSelector?.[key] !== value)) {
     const detail = 'only additions to spec.nodeSelector are allowed (no mutations or deletions)';

@@ -50,7 +50,10 @@ function validateProjected({ sources }: ProjectedVolumeSource, field: string): F
   return [...errors, ...validateCertificateSources(sources ?? [], field)];
 }
 
-/** `volume` is the field path under which Kubernetes reports an invalid token path. */
+/**
+ * `volume` is the field path of the projected volume. Kubernetes reports an invalid token path there, not under the
+ * source.
+ */
 function validateProjection(source: VolumeProjection, field: string, volume: string): FieldError[] {
   const { secret, configMap, downwardAPI, serviceAccountToken } = source;
   const errors: FieldError[] = [];

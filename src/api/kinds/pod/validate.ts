@@ -92,7 +92,10 @@ function validateAddress(field: string, address: string | undefined): FieldError
   return required(field, address).length > 0 ? required(field, address) : [fieldInvalid(field, address, problem)];
 }
 
-/** Checked on creation only: earlier releases stored any value, and such pods must remain updatable. */
+/**
+ * Checked on creation only: earlier releases accepted any `hostnameOverride`, and the pods that they stored must remain
+ * updatable.
+ */
 function validateHostnameOverride(spec: PodSpec | undefined): FieldError[] {
   const name = spec?.hostnameOverride;
   if (!name) return [];

@@ -34,7 +34,7 @@ export function roleStrategy(namespaced: boolean): Strategy {
   });
 }
 
-/** Kubernetes serializes missing rules as null. */
+/** Sets missing or empty rules to null, which is how Kubernetes serializes them. */
 function nullEmptyRules(role: Omit<ClusterRole, 'rules'> & { rules?: PolicyRule[] | null | undefined }): void {
   if (!role.rules?.length) role.rules = null;
 }

@@ -20,7 +20,10 @@ const maxInterfaceNameBytes = 256;
 const maxHardwareAddressBytes = 128;
 const maxAddresses = 16;
 
-/** Removes the status of deallocated devices in place, because drivers cannot clean it up after a deallocation. */
+/**
+ * Removes the `status.devices` entries of deallocated devices, in place, because drivers cannot remove them after the
+ * deallocation.
+ */
 export function dropDeallocatedDevices(claim: ResourceClaim, old: ResourceClaim): void {
   if (!claim.status?.devices) return;
   const deallocated = keysOf(old).difference(keysOf(claim));

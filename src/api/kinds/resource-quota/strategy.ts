@@ -21,7 +21,7 @@ const opposites = [
   ['Terminating', 'NotTerminating'],
 ] as const;
 const operators = ['DoesNotExist', 'Exists', 'In', 'NotIn'];
-/** Names without a domain that a quota may count. */
+/** The resource names without a domain that a quota may limit, apart from huge pages. */
 const plainResources = new Set(
   'cpu memory ephemeral-storage pods services replicationcontrollers resourcequotas secrets configmaps persistentvolumeclaims requests.cpu requests.memory requests.storage requests.ephemeral-storage limits.cpu limits.memory limits.ephemeral-storage services.nodeports services.loadbalancers'.split(
     ' ',

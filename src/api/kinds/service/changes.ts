@@ -1,4 +1,7 @@
-/** Handles a Service's allocated cluster IPs and node ports on update. The only side effect is mutating the object. */
+/**
+ * Prepares the cluster IPs, node ports and type-specific fields of a Service for a create or update. The only side
+ * effect is mutating the object.
+ */
 import type { Service, ServicePort, ServiceSpec } from '../../generated/types/core-v1.ts';
 import { headless } from './defaults.ts';
 
@@ -76,7 +79,7 @@ export function dropUnused(service: Service, old: Service): void {
   }
 }
 
-/** Keeps allocated IPs and node ports that the client omitted from the update. */
+/** Keeps the cluster IPs, IP family settings and node ports that the client omitted from the update. */
 export function keepGiven(service: Service, old: Service): void {
   const { spec } = service;
   const before = old.spec;

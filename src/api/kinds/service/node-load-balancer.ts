@@ -1,9 +1,10 @@
 /**
- * How masters and agents agree on a LoadBalancer Service that is served on the nodes' own addresses. Pure.
+ * The conditions through which masters and agents coordinate a LoadBalancer Service that is served on the nodes' own
+ * addresses. No I/O.
  *
  * The leader grants ports in a condition of the Service's status, which the Service's author cannot write. Each agent
- * serves the granted ports that are free on its host, and reports the outcome in a condition of its Node. Both
- * messages are read by people and by programs, so their format is fixed here:
+ * serves the granted ports that are free on its host, and reports the outcome in a condition of its Node. Both messages
+ * are read by people and by programs, so their format is fixed here:
  *
  *     Service  Ports: TCP/80, TCP/443. Virtual address: 192.0.2.10.
  *     Node     Ports: TCP/443. In use by a program of the host: TCP/80. In use as a hostPort: UDP/53.
@@ -42,7 +43,10 @@ export function grantMessage({ ports, virtualAddress }: Grant): string {
   return `Ports: ${ports.join(', ')}.${virtualAddress ? ` Virtual address: ${virtualAddress}.` : ''}`;
 }
 
-/** Returns the granted ports that the Service still has, or undefined if the nodes do not serve it. */
+/**
+ * Returns the Service's grant: the granted ports that are still in its spec, and its virtual address. Returns undefined
+ * if the nodes do not serve the Service.
+ */
 export function grantOf({ spec, status }: Service): Grant | undefined {
   const condition = status?.conditions?.find(({ type }) => type === grantCondition);
   if (spec?.type !== 'LoadBalancer' || condition?.status !== 'True') return undefined;

@@ -1,5 +1,6 @@
 /**
- * Which clients a Service's load balancer admits. As upstream, the field takes precedence over the annotation. Pure.
+ * Determines which clients a Service's load balancer admits. As in Kubernetes, `spec.loadBalancerSourceRanges` takes
+ * precedence over the annotation.
  */
 import type { Service } from '../../generated/types/core-v1.ts';
 import { parseCidr } from '../../meta/ip.ts';

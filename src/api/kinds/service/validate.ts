@@ -178,7 +178,10 @@ function ipAddress(field: string, address: string): FieldError[] {
     : [fieldInvalid(field, address, 'must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)')];
 }
 
-/** An assigned cluster IP is immutable, unless the Service becomes an ExternalName. */
+/**
+ * An assigned cluster IP is immutable, unless the Service is or becomes an ExternalName. The second IP may be added or
+ * removed.
+ */
 export function validateServiceUpdate({ spec }: Service, old: Service): FieldError[] {
   if (old.spec?.type === 'ExternalName' || spec?.type === 'ExternalName') return [];
   const [addresses, before] = [spec?.clusterIPs ?? [], old.spec?.clusterIPs ?? []];

@@ -1,4 +1,7 @@
-/** Runs an object through a kind's strategy as the generic path does: schema, defaults, preparation, validation. */
+/**
+ * Runs an object through the same steps as the API server does for its kind: schema decoding, defaults, preparation and
+ * validation.
+ */
 import type { ResourceDefinition, StrategyContext } from '../../definition.ts';
 import { validateObjectMeta } from '../../meta/object-meta.ts';
 import { createKindRegistry } from '../../registry.ts';
@@ -12,8 +15,8 @@ export const nowMs = Date.parse('2026-01-02T00:00:00Z');
 export const context: StrategyContext = { user: { name: 'alice', groups: ['dev'] }, nowMs };
 
 /**
- * Returns the definition of a kind. `name` is the kind (`Job`), preceded by its apiVersion if there are several
- * (`autoscaling/v1 HorizontalPodAutoscaler`).
+ * Returns the definition of a kind. `name` is the kind (`Job`), preceded by its apiVersion if the kind has several
+ * versions (`autoscaling/v1 HorizontalPodAutoscaler`).
  */
 export function kind(name: string): ResourceDefinition {
   const [first = '', second] = name.split(' ');

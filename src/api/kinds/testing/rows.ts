@@ -9,7 +9,10 @@ export interface Row {
   readonly name?: string;
   /** A subset of the expected stored object. */
   readonly stored?: Parts;
-  /** Top-level overrides of the valid object, each with the expected causes. */
+  /**
+   * Top-level overrides that are applied to the valid object, each with the expected validation errors as `field
+   * reason`.
+   */
   readonly invalid: readonly (readonly [Parts, ...string[]])[];
   /** Top-level changes made by an update, each with the fields that validation rejects. */
   readonly fixed?: readonly (readonly [Parts, ...string[]])[];

@@ -5,7 +5,10 @@ import { notNegativeFields } from '../checks.ts';
 
 type Counts = Readonly<Record<string, unknown>>;
 
-/** The `parts` may not exceed `status.replicas`, and available replicas may not exceed ready ones. */
+/**
+ * No count may be negative, the counts named in `parts` may not exceed `status.replicas`, and available replicas may
+ * not exceed ready ones.
+ */
 export function validateReplicaCounts(status: object | undefined, parts: readonly string[]): FieldError[] {
   const counts = (status ?? {}) as Counts;
   const of = (name: string) => Number(counts[name] ?? 0);

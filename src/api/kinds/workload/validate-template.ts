@@ -25,7 +25,8 @@ export function validateTemplate(
   const field = 'spec.template';
   if (!template && kind === 'ReplicationController') return [fieldRequired(field)];
   const given = template ?? {};
-  // Skip the label check for a ReplicationController without a selector, because that error is reported separately.
+  // Skip the label check for a ReplicationController without a selector, because the missing selector is reported
+  // separately.
   const isAlone = kind === 'ReplicationController' && selector === undefined;
   const labels = isAlone ? [] : validateTemplateLabels(given, selector, field);
   const errors = [...labels, ...validatePodTemplateSpec(given, field)];
