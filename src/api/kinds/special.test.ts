@@ -32,7 +32,7 @@ test('a HorizontalPodAutoscaler converts between autoscaling/v1 and v2 without l
   expect(back.spec.metrics).toEqual(expect.arrayContaining(v2.spec.metrics));
 });
 
-test('on a CertificateSigningRequest, an approval cannot set the certificate and a signer cannot change the approval', () => {
+test('on a CertificateSigningRequest, an approval update cannot set the certificate or withdraw the approval, and a status update cannot change the approval', () => {
   const { strategy } = kind('CertificateSigningRequest');
   const old = create('CertificateSigningRequest', {
     metadata: { name: 'a' },
@@ -96,7 +96,7 @@ test('an autoscaler may have minReplicas 0 only with an Object or External metri
   expect(of(-1, [external])).toEqual(['spec.minReplicas: Invalid value: -1: must be greater than or equal to 0']);
 });
 
-test("a spec change increments an autoscaler's generation, and a label change adds none to a stored one that lacks it", () => {
+test("a spec change increments an autoscaler's generation, and a label change does not give a generation to one stored without it", () => {
   const name = 'autoscaling/v2 HorizontalPodAutoscaler';
   const autoscaler = { spec: { scaleTargetRef: { kind: 'Deployment', name: 'web' }, maxReplicas: 3 } };
   const scaled = update(name, autoscaler, ({ spec }) => Object.assign(spec as object, { maxReplicas: 4 }));
@@ -107,7 +107,7 @@ test("a spec change increments an autoscaler's generation, and a label change ad
   expect(labelled.metadata).toEqual({ labels: { a: 'b' } });
 });
 
-test('an Ingress may name a Service that starts with a digit', () => {
+test('an Ingress may refer to a Service whose name starts with a digit', () => {
   expect(findings('Ingress', { spec: { defaultBackend: { service: { name: '1st', port: { number: 80 } } } } })).toEqual(
     [],
   );

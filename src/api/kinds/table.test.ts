@@ -22,13 +22,13 @@ describe.each(rows.map((row) => [row.kind, row] as const))('%s', (_, row) => {
   });
 
   test.each(row.invalid.map(([parts, ...wanted]) => [JSON.stringify(parts).slice(0, 100), parts, wanted] as const))(
-    'is refused: %s',
+    'validation reports exactly the expected errors for %s',
     (_, parts, wanted) => {
       expect(causes(row.kind, object(parts))).toEqual(wanted);
     },
   );
 
-  test('an update that changes immutable fields is rejected for those fields, and other updates are accepted', () => {
+  test('an update is rejected for exactly the immutable fields that it changes', () => {
     for (const [parts, ...fields] of row.fixed ?? []) {
       const changed = update(row.kind, object(), (current) => {
         const wanted = create(row.kind, object(parts));

@@ -159,7 +159,7 @@ test.each(['Deployment', 'ReplicaSet', 'Job', 'CronJob'])('warns about a %s name
   ]);
 });
 
-test('AppArmor annotations become fields, with a warning unless the fields are also set', () => {
+test('an AppArmor annotation of a pod is copied to appArmorProfile, with a warning unless that field is already set', () => {
   const annotations = { 'container.apparmor.security.beta.kubernetes.io/c': 'localhost/own' };
   const appArmorProfile = { type: 'Localhost', localhostProfile: 'own' };
   const metadata = { name: 'a', annotations };
@@ -170,7 +170,7 @@ test('AppArmor annotations become fields, with a warning unless the fields are a
   expect(warnings('Pod', both)).toEqual([]);
 });
 
-test('warns about a TLS Secret whose key does not match its certificate', async () => {
+test('warns about a TLS Secret whose key does not match its certificate, or whose key or certificate is not PEM', async () => {
   const ca = await createCa('test');
   const issue = () => issueCertificate(ca, { commonName: 'a', organizations: [], usages: ['server'] });
   const [one, other] = [await issue(), await issue()];

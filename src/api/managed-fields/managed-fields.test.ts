@@ -237,7 +237,7 @@ describe('custom resources', () => {
     return pathsOf(managers![0]!.fields).map(formatPath);
   };
 
-  test('tracks fields according to the structural schema', () => {
+  test('fields are tracked according to the structural schema', () => {
     expect(created({ type: 'object', properties: { spec } })).toEqual([
       '.spec',
       '.metadata.finalizers',
@@ -309,7 +309,7 @@ describe('merging', () => {
 });
 
 describe('mergeUnowned', () => {
-  test('merges like apply, but rejects atomic values and names their paths', () => {
+  test('merges like apply, but rejects atomic and undeclared fields and names their paths', () => {
     const live = { text: 'a', map: { a: '1' }, named: [{ name: 'a', value: 1 }] };
     const configuration = { map: { b: '2' }, named: [{ name: 'a', port: 1 }] };
     expect(mergeUnowned(type, live, configuration)).toEqual({
@@ -351,7 +351,7 @@ describe('validateApplied', () => {
 });
 
 describe('field ownership', () => {
-  test('an applier owns the fields that it applies, and fields that it omits are removed', () => {
+  test('an applier owns the fields that it applies, and those that it omits from its next apply are removed', () => {
     const first = apply(nothing, 'one', { text: 'a', map: { a: '1' }, named: [{ name: 'x' }, { name: 'y' }] });
     const second = apply(first, 'one', { map: { b: '1' }, named: [{ name: 'y' }] });
     expect(second.object).toMatchObject({ map: { b: '1' }, named: [{ name: 'y' }] });
@@ -359,7 +359,7 @@ describe('field ownership', () => {
     expect(owned(second).one).toEqual(['.map.b', '.named[name="y"]', '.named[name="y"].name']);
   });
 
-  test('an omitted item is kept if another manager applies it, but not if another manager only updated it', () => {
+  test('a list item that its applier omits is kept if another manager applied it, but not if another manager only updated it', () => {
     const first = apply(nothing, 'one', { named: [{ name: 'x', value: 1 }] });
     const applied = apply(first, 'two', { named: [{ name: 'x', port: 2 }] });
     expect(apply(applied, 'one', {}).object.named).toEqual([{ name: 'x', port: 2 }]);
@@ -418,7 +418,7 @@ describe('field ownership', () => {
     expect(() => apply(state, 'two', { struct: { b: '1' } }, false, versionsOf(newer))).toThrow('.struct');
   });
 
-  test('drops managers of a version that is no longer served', () => {
+  test('a manager of a version that is no longer served is dropped and causes no conflict', () => {
     const state = apply(nothing, 'one', { text: 'a' });
     const old = { ...state, managers: state.managers.map((manager) => ({ ...manager, apiVersion: 'example.org/v0' })) };
     expect(owned(apply(old, 'two', { text: 'b' }))).toEqual({ two: ['.text'] });
@@ -497,7 +497,7 @@ describe('properties of generated configurations', () => {
     );
   });
 
-  test('only the updater owns the fields that it changed, and a no-op update changes no owner', () => {
+  test('after an update, no other manager owns a changed or removed field, and a no-op update changes no owner', () => {
     fc.assert(
       fc.property(configuration, configuration, (before, after) => {
         const state = apply(nothing, 'one', before);

@@ -12,9 +12,12 @@ test('derElements() reads lengths in both the short and the long form', () => {
   ]);
 });
 
-test.each(['05', '0202ff', '3080 0000', '0482 01', '0485 0000000001 00', '0484 ffffffff'])('%s is not DER', (hex) => {
-  expect(derElements(bytes(hex))).toBeUndefined();
-});
+test.each(['05', '0202ff', '3080 0000', '0482 01', '0485 0000000001 00', '0484 ffffffff'])(
+  'derElements() rejects the bytes %s',
+  (hex) => {
+    expect(derElements(bytes(hex))).toBeUndefined();
+  },
+);
 
 test('signedParts() accepts only a sequence of exactly two sequences and a bit string', () => {
   expect(signedParts(bytes('3008 3000 3000 030200aa'))?.signature).toEqual(bytes('aa'));

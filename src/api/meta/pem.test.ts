@@ -4,7 +4,7 @@ import { pemBlocks } from './pem.ts';
 const block = (body: string, type = 'A', end = type) => `-----BEGIN ${type}-----\n${body}\n-----END ${end}-----\n`;
 const read = (text: string) => pemBlocks(text).map(({ type, hasHeaders, der }) => [type, hasHeaders, der.toString()]);
 
-test('blocks are read across lines, CRLF and surrounding text', () => {
+test('PEM blocks are read despite wrapped base64, CRLF line endings, headers and surrounding text', () => {
   expect(read(`a\n${block('aG\nk=').replaceAll('\n', '\r\n')}b\n${block('K: v\n\naGk=', 'B C')}`)).toEqual([
     ['A', false, 'hi'],
     ['B C', true, 'hi'],

@@ -23,14 +23,14 @@ const selfContained = `awsElasticBlockStore azureDisk cephfs cinder downwardAPI 
   gcePersistentDisk gitRepo hostPath image iscsi nfs photonPersistentDisk portworxVolume projected projected.downwardAPI
   quobyte rbd scaleIO storageos vsphereVolume`.split(/\s+/);
 
-test('only self-contained volume sources reference no API object, and an unknown source counts as a reference', () => {
+test('the volume sources without an API reference are those that Kubernetes allows in a mirror pod, and an unknown source counts as a reference', () => {
   const free = sources.filter(({ volume }) => apiReferenceOf(podWith(volume({}))) === undefined);
   expect(free.map(({ type }) => type).sort()).toEqual(selfContained);
   expect(apiReferenceOf(podWith({ future: {} }))).toContain('unknown type');
   expect(apiReferenceOf(podWith({ projected: { sources: [{ future: {} }] } }))).toContain('unknown type');
 });
 
-test('every field of the schema that names a Secret or ConfigMap is found', () => {
+test('referencedNamesOf() finds every volume source field in the schema that names a Secret or ConfigMap', () => {
   let count = 0;
   for (const { type, definition, volume } of sources) {
     for (const field of Object.keys(fieldsOf(definition))) {

@@ -62,7 +62,7 @@ describe('parseLabelSelector()', () => {
   });
 });
 
-test('selectorMatches() is false for an absent selector and true for an empty one, and applies labels and expressions', () => {
+test('selectorMatches() is false for an absent selector and true for an empty one, and checks matchLabels and matchExpressions', () => {
   expect(selectorMatches(undefined, { a: 'b' })).toBe(false);
   expect(selectorMatches({}, undefined)).toBe(true);
   const selector = { matchLabels: { a: 'b' }, matchExpressions: [{ key: 'c', operator: 'DoesNotExist' }] };

@@ -89,7 +89,7 @@ describe('resize', () => {
       'RestartContainer cannot be resized',
       (spec) => (spec.initContainers![0]!.resizePolicy = [{ resourceName: 'cpu', restartPolicy: 'RestartContainer' }]),
     ],
-  ])('refuses with "%s"', (message, alter) => {
+  ])('is refused with the error "%s"', (message, alter) => {
     expect(resize(alter).errors).toEqual([expect.stringContaining(message)]);
   });
 });

@@ -44,7 +44,7 @@ describe('defaults', () => {
     expect(findings({ terminationGracePeriodSeconds: -5 })).toEqual([]);
   });
 
-  test('match those of Kubernetes and are idempotent', () => {
+  test('set the Kubernetes values on a minimal pod, and are idempotent', () => {
     const pod = created();
     expect(pod.spec).toMatchObject({
       restartPolicy: 'Always',
@@ -84,7 +84,7 @@ describe('defaults', () => {
 });
 
 describe('create', () => {
-  test("the server sets the phase, QoS class and generation, and discards the client's status", () => {
+  test("sets the phase, QoS class and generation, and discards the client's status", () => {
     const pod = podOf();
     pod.status = { phase: 'Running', podIP: '1.2.3.4' };
     strategy.prepareForCreate?.(pod, context);
@@ -99,7 +99,7 @@ describe('create', () => {
     [{ limits: { cpu: '1', memory: '1Gi' } }, 'Guaranteed'],
     [{ limits: { cpu: '1', memory: '1Gi' }, requests: { cpu: '1000m', memory: '1024Mi' } }, 'Guaranteed'],
     [{ limits: { cpu: '1', memory: '1Gi' }, requests: { cpu: '500m' } }, 'Burstable'],
-  ])('a pod with the resources %j has the QoS class %s', (resources, expected) => {
+  ])('a pod whose container has the resources %j gets the QoS class %s', (resources, expected) => {
     expect(created({}, { resources }).status?.qosClass).toBe(expected);
   });
 
@@ -204,7 +204,7 @@ describe('sysctls', () => {
     findings({ securityContext: { sysctls: all.map((name) => ({ name, value: '1' })) } });
   const at = (index: number) => `spec.securityContext.sysctls[${index}].name`;
 
-  test('names have segments of letters, digits, - and _ joined by dots or slashes', () => {
+  test('names must be at most 253 characters of lowercase segments joined by dots or slashes', () => {
     expect(names('kernel.shmmax', 'safe-and-unsafe', 'net/ipv4/conf/eth0.100/x_y')).toEqual([]);
     const wrong = names('foo-', 'kernel.shmmax', 'bar..', 'A.b', 'a'.repeat(254));
     expect(wrong.map((text) => text.slice(0, text.indexOf(': must have')))).toEqual([
@@ -229,7 +229,7 @@ describe('update', () => {
     return { pod, fields: (strategy.validateUpdate?.(pod, old) ?? []).map((error) => error.field) };
   };
 
-  test('allows changing the image and deadline and adding tolerations, and increments the generation', () => {
+  test('allows changing the image, setting activeDeadlineSeconds and adding a toleration, and increments the generation', () => {
     const { pod, fields } = change((pod) => {
       pod.spec!.containers[0]!.image = 'nginx:2';
       pod.spec!.activeDeadlineSeconds = 5;
@@ -239,14 +239,14 @@ describe('update', () => {
     expect(pod.metadata?.generation).toBe(2);
   });
 
-  test('rejects other changes to the spec', () => {
+  test('rejects changing the command or nodeName, removing a toleration and adding a container', () => {
     expect(change((pod) => (pod.spec!.containers[0]!.command = ['x'])).fields).toEqual(['spec']);
     expect(change((pod) => (pod.spec!.nodeName = 'n')).fields).toEqual(['spec']);
     expect(change((pod) => (pod.spec!.tolerations = [])).fields).toEqual(['spec.tolerations']);
     expect(change((pod) => pod.spec!.containers.push({ name: 'b' })).fields).toEqual(['spec.containers']);
   });
 
-  test('status is kept by updates of the pod, and the spec by updates of the status', () => {
+  test('a pod update keeps the stored status, and a status update keeps the stored spec', () => {
     const { pod } = change((pod) => {
       pod.status = { phase: 'Failed' };
     });
@@ -265,7 +265,7 @@ describe('gracePeriodSeconds()', () => {
   const grace = (spec: Partial<PodSpec>, phase: string, requested?: number) =>
     strategy.gracePeriodSeconds?.({ ...created(spec), status: { phase } }, requested);
 
-  test('uses the requested period, else that of the spec, and 0 for unscheduled or finished pods', () => {
+  test('returns the requested period or else the one in the spec, but 0 for an unscheduled or succeeded pod', () => {
     expect(grace({ nodeName: 'n' }, 'Running')).toBe(30);
     expect(grace({ nodeName: 'n' }, 'Running', 5)).toBe(5);
     expect(grace({ nodeName: 'n', terminationGracePeriodSeconds: 0 }, 'Running')).toBe(0);

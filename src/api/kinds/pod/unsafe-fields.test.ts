@@ -98,7 +98,7 @@ test.each([
   );
 });
 
-test('claims, ephemeral volumes and the claim templates of a StatefulSet can be devices', () => {
+test("a PersistentVolumeClaim, an ephemeral volume and a StatefulSet's claim template may be used in volumeDevices", () => {
   const spec = { accessModes: ['ReadWriteOnce'], volumeMode: 'Block', resources: { requests: { storage: '1Gi' } } };
   expect(findings('Pod', podOf({ volumeDevices }, { volumes: [claim] }))).toEqual([]);
   expect(
@@ -125,7 +125,7 @@ test('an update cannot remove the mirror pod annotation', () => {
   expect(fields).toEqual(['metadata.annotations[kubernetes.io/config.mirror]']);
 });
 
-test('a gated pod may add node selectors and node affinity, but not change a selector or add pod anti-affinity', () => {
+test('a pod with a scheduling gate may add nodeSelector entries and node affinity, but not change an entry or add pod anti-affinity', () => {
   const gated = podOf({}, { schedulingGates: [{ name: 'wait' }], nodeSelector: { pool: 'a' } });
   const change = (spec: object) => update('Pod', gated, (pod) => Object.assign(pod.spec as object, spec)).fields;
   expect(change({ nodeSelector: { pool: 'a', zone: 'b' }, affinity: { nodeAffinity: {} } })).toEqual([]);

@@ -46,7 +46,7 @@ test.each([
   expect(errors({ clusterTrustBundle: { path: 'ca.pem', ...change } })).toEqual([expect.stringContaining(message)]);
 });
 
-test('a bundle may not share its file with a ConfigMap key', () => {
+test('a clusterTrustBundle may not have the same path as a ConfigMap item in its volume', () => {
   const configMap = { name: 'c', items: [{ key: 'k', path: 'ca.pem' }] };
   expect(errors({ clusterTrustBundle: { name: 'a', path: 'ca.pem' } }, { configMap })).toEqual([
     expect.stringContaining('conflicting duplicate paths'),

@@ -12,7 +12,7 @@ const withClaim = (...requestMappings: object[]) => ({
   status: { extendedResourceClaimStatus: { resourceClaimName: 'c', requestMappings } },
 });
 
-test('extendedResourceClaimStatus needs unique request mappings that name a container and a resource that it requests', () => {
+test('extendedResourceClaimStatus needs at least one request mapping, each unique and naming a container and a resource that the container requests', () => {
   const refused = (...mappings: object[]) =>
     strategy.validateStatusUpdate!(withClaim(...mappings), pod).map(({ field }) => field.split('.').at(-1));
   expect(refused(mapping)).toEqual([]);

@@ -4,7 +4,7 @@ import { podWarnings, templateWarnings } from './warnings.ts';
 
 const container = { name: 'c', image: 'a' };
 
-test('warns about valid settings that are probably mistakes', () => {
+test('warns about a deprecated node label, a fractional byte limit and an environment variable that hides an earlier one', () => {
   const spec: PodSpec = {
     nodeSelector: { 'beta.kubernetes.io/os': 'linux' },
     containers: [

@@ -25,13 +25,13 @@ test.each([
   expect(errors[0]!.message).toMatch(why);
 });
 
-test('a DeviceClass update may keep a stored invalid selector, but not add one', () => {
+test('a DeviceClass update may keep a stored invalid selector, but not add another invalid one', () => {
   expect(strategy.validate!(classOf('1'))).toEqual([]);
   const errors = strategy.validateUpdate!(classOf('2', '1'), classOf('1'));
   expect(errors.map(({ field }) => field)).toEqual(['spec.selectors[0].cel.expression']);
 });
 
-test('validates the selectors of every request and subrequest of claims and templates, on create only', () => {
+test('selectors in requests and subrequests of claims and templates are compiled on create only', () => {
   const wanted = { deviceClassName: 'gpu', allocationMode: 'All', selectors: selectorsOf('1') };
   const requests = [
     { name: 'a', exactly: wanted },

@@ -29,7 +29,7 @@ test.each([
   [{ shareID }, ['']],
   [{ data: { a: 'x'.repeat(10_240) } }, ['.data']],
   [{ networkData: { ips: ['10.9.8.7', '2001:DB8::1/64'] } }, ['.networkData.ips[0]', '.networkData.ips[1]']],
-])('a device status is validated unless it is already stored (case %#)', (entry, names) => {
+])('a status.devices entry is validated unless it is already stored (case %#)', (entry, names) => {
   const status = { allocation: allocationOf(), devices: [{ ...device, ...entry }] };
   expect(fields(status)).toEqual(names.map((name) => `status.devices[0]${name}`));
   expect(fields(status, status), 'once it is stored').toEqual([]);

@@ -81,7 +81,7 @@ test('with perDeviceNodeSelection, each device needs exactly one of nodeName, no
   ]);
 });
 
-test('a slice cannot have both counters and devices, and 65 devices are too many only if they have taints', () => {
+test('a slice cannot have both sharedCounters and devices, and may have 65 devices without taints but not with taints', () => {
   const sharedCounters = [{ name: 's', counters }];
   expect(causes('ResourceSlice', slice({ sharedCounters }))).toEqual([]);
   expect(ofDevice({}, { sharedCounters })).toEqual(['spec Invalid']);
@@ -92,7 +92,7 @@ test('a slice cannot have both counters and devices, and 65 devices are too many
   ]);
 });
 
-test('attributes that Kubernetes refuses are accepted with a warning', () => {
+test('an attribute with an invalid name or version is accepted with a warning', () => {
   const created = create(
     'ResourceSlice',
     slice({ devices: [{ name: 'd', attributes: { 'a-b': { int: 1 }, v: { version: '1' } } }] }),
