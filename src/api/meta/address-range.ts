@@ -11,7 +11,7 @@ export function familyOf(address: string): IpFamily {
 /** @throws RangeError if the text is not an IP address */
 export function addressToBigint(address: string): bigint {
   if (isIPv4(address)) return address.split('.').reduce((sum, part) => sum * 256n + BigInt(part), 0n);
-  if (isIP(address) !== 6) throw new RangeError(`not an address: "${address}"`);
+  if (isIP(address) !== 6) throw new RangeError(`"${address}" is not an IP address`);
   const dotted = /^(.*:)(\d+\.\d+\.\d+\.\d+)$/.exec(address);
   if (dotted) {
     const tail = addressToBigint(dotted[2]!);

@@ -121,7 +121,8 @@ export function parseLabelSelector(text: string): LabelRequirements {
     const match = requirementPattern.exec(rest);
     if (!match) throw unparsable(text, rest);
     requirements.push(toRequirement(text, match.groups ?? {}));
-    if (requirements.length > maxRequirements) throw unparsable(text, `more than ${maxRequirements} requirements`);
+    if (requirements.length > maxRequirements)
+      throw unparsable(text, `the selector has more than ${maxRequirements} requirements`);
     rest = rest.slice(match[0].length);
     if (rest === '') break;
     if (!rest.startsWith(',')) throw unparsable(text, rest);

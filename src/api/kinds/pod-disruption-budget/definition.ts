@@ -20,11 +20,15 @@ export const podDisruptionBudgetDefinition = defineKind({
   subresources: [statusSubresource(kind)],
   needsResourceVersion: true,
   columns: [
-    column<PodDisruptionBudget>('Min Available', 'Pods that must stay.', ({ spec }) =>
-      String(spec?.minAvailable ?? noValue),
+    column<PodDisruptionBudget>(
+      'Min Available',
+      'The number or percentage of pods that must remain available.',
+      ({ spec }) => String(spec?.minAvailable ?? noValue),
     ),
-    column<PodDisruptionBudget>('Max Unavailable', 'Pods that may be missing.', ({ spec }) =>
-      String(spec?.maxUnavailable ?? noValue),
+    column<PodDisruptionBudget>(
+      'Max Unavailable',
+      'The number or percentage of pods that may be unavailable.',
+      ({ spec }) => String(spec?.maxUnavailable ?? noValue),
     ),
     column<PodDisruptionBudget>(
       'Allowed Disruptions',

@@ -16,13 +16,13 @@ export const podTemplateDefinition = defineKind({
   namespaced: true,
   allColumns: [
     nameColumn,
-    column<PodTemplate>('Containers', 'Names of its containers.', ({ template }) =>
+    column<PodTemplate>('Containers', 'The names of the containers.', ({ template }) =>
       containerNames(template?.spec?.containers),
     ),
-    column<PodTemplate>('Images', 'Images of its containers.', ({ template }) =>
+    column<PodTemplate>('Images', 'The images of the containers.', ({ template }) =>
       containerImages(template?.spec?.containers),
     ),
-    column<PodTemplate>('Pod Labels', 'Labels of its pods.', ({ template }) =>
+    column<PodTemplate>('Pod Labels', 'The labels in the pod template.', ({ template }) =>
       formatLabels(template?.metadata?.labels),
     ),
   ],

@@ -18,11 +18,15 @@ export const podColumns = [
   nameColumn,
   column<Pod>('Ready', 'Ready containers out of the total.', (pod) => printedOf(pod).ready),
   column<Pod>('Status', 'The phase, or the most important reason.', (pod) => printedOf(pod).status),
-  column<Pod>('Restarts', 'Restarts of containers, and when the last one was.', (pod) => printedOf(pod).restarts),
+  column<Pod>(
+    'Restarts',
+    'The number of container restarts, and the time since the last restart.',
+    (pod) => printedOf(pod).restarts,
+  ),
   ageColumn,
   column<Pod>(
     'IP',
-    'First address of the pod.',
+    'The primary IP address of the pod.',
     ({ status }) => status?.podIPs?.[0]?.ip || status?.podIP || none,
     wide,
   ),

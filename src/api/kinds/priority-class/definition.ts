@@ -26,7 +26,7 @@ export const priorityClassDefinition = defineKind({
     column<PriorityClass>('Value', 'The priority.', ({ value }) => value ?? 0, { type: 'integer' }),
     column<PriorityClass>(
       'Global-Default',
-      'For pods without a class.',
+      'Whether the class applies to pods that name no priority class.',
       ({ globalDefault }) => globalDefault ?? false,
       {
         type: 'boolean',
@@ -35,7 +35,7 @@ export const priorityClassDefinition = defineKind({
     ageColumn,
     column<PriorityClass>(
       'PreemptionPolicy',
-      'Whether others are displaced.',
+      'Whether pods of this class may preempt pods of lower priority.',
       ({ preemptionPolicy }) => preemptionPolicy ?? '',
     ),
   ],

@@ -31,12 +31,12 @@ export const priorityLevelConfigurationDefinition = defineKind({
     column<PriorityLevelConfiguration>('Type', 'Limited or Exempt.', ({ spec }) => spec?.type ?? ''),
     column<PriorityLevelConfiguration>(
       'NominalConcurrencyShares',
-      'Its share of all seats.',
+      'The share of this priority level in the concurrency limit of the server.',
       ({ spec }) => spec?.limited?.nominalConcurrencyShares ?? none,
     ),
-    ofQueues('Queues', 'How many queues it has.', 'queues'),
-    ofQueues('HandSize', 'How many of them one flow may use.', 'handSize'),
-    ofQueues('QueueLengthLimit', 'How long each may be.', 'queueLengthLimit'),
+    ofQueues('Queues', 'The number of queues.', 'queues'),
+    ofQueues('HandSize', 'The number of queues that one flow may use.', 'handSize'),
+    ofQueues('QueueLengthLimit', 'The maximum number of requests that wait in one queue.', 'queueLengthLimit'),
     ageColumn,
   ],
   strategy: typedStrategy<PriorityLevelConfiguration>({

@@ -26,8 +26,13 @@ export const replicationControllerDefinition = defineKind({
     column<ReplicationController>('Ready', 'Pods that are ready.', ({ status }) => status?.readyReplicas ?? 0, integer),
     ageColumn,
     ...workloadColumns.filter(({ name }) => name !== 'Selector'),
-    column<ReplicationController>('Selector', 'Which pods belong to it.', ({ spec }) => formatLabels(spec?.selector), {
-      priority: 1,
-    }),
+    column<ReplicationController>(
+      'Selector',
+      'The label selector for the pods.',
+      ({ spec }) => formatLabels(spec?.selector),
+      {
+        priority: 1,
+      },
+    ),
   ],
 });

@@ -12,7 +12,9 @@ export const resourceClaimDefinition = defineKind({
   namespaced: true,
   subresources: [statusSubresource(kind)],
   strategy: resourceClaimStrategy,
-  columns: [column<ResourceClaim>('State', 'Allocated, reserved, or neither.', state)],
+  columns: [
+    column<ResourceClaim>('State', 'Whether the claim is pending, allocated, reserved or being deleted.', state),
+  ],
 });
 
 export const resourceClaimTemplateDefinition = defineKind({

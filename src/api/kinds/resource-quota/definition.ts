@@ -14,7 +14,9 @@ export const resourceQuotaDefinition = defineKind({
   subresources: [statusSubresource(kind)],
   strategy: resourceQuotaStrategy,
   columns: [
-    column<ResourceQuota>('Request', 'The usage and quota of requests.', (quota) => usage(quota, false)),
+    column<ResourceQuota>('Request', 'The usage and quota of every resource other than limits.', (quota) =>
+      usage(quota, false),
+    ),
     column<ResourceQuota>('Limit', 'The usage and quota of limits.', (quota) => usage(quota, true)),
   ],
 });

@@ -19,7 +19,11 @@ export const resourceSliceDefinition = defineKind({
     'spec.pool.name': fieldAt('spec.pool.name'),
   },
   columns: [
-    column<ResourceSlice>('Node', 'Where its devices are.', ({ spec }) => spec?.nodeName ?? ''),
+    column<ResourceSlice>(
+      'Node',
+      'The node that has the devices, if the slice belongs to one node.',
+      ({ spec }) => spec?.nodeName ?? '',
+    ),
     column<ResourceSlice>('Driver', 'The driver that offers the devices.', ({ spec }) => spec?.driver ?? ''),
     column<ResourceSlice>('Pool', 'The pool of the devices.', ({ spec }) => spec?.pool?.name ?? ''),
   ],

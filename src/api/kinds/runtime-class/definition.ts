@@ -18,7 +18,9 @@ export const runtimeClassDefinition = defineKind({
   namespaced: false,
   createOnUpdate: true,
   needsResourceVersion: true,
-  columns: [column<RuntimeClass>('Handler', 'The runtime handler of its pods.', ({ handler }) => handler ?? '')],
+  columns: [
+    column<RuntimeClass>('Handler', 'The runtime handler for pods of this class.', ({ handler }) => handler ?? ''),
+  ],
   strategy: typedStrategy<RuntimeClass>({
     setDefaults({ scheduling }) {
       for (const toleration of scheduling?.tolerations ?? []) toleration.operator ||= 'Equal';

@@ -14,7 +14,7 @@ export const secretDefinition = defineKind({
   fieldSelectors: { type: fieldAt('type') },
   strategy: secretStrategy,
   columns: [
-    column<Secret>('Type', 'What it holds.', ({ type }) => type ?? ''),
+    column<Secret>('Type', 'The type of the Secret, which determines its required keys.', ({ type }) => type ?? ''),
     column<Secret>('Data', 'Entries.', ({ data }) => count(data)),
   ],
 });

@@ -16,7 +16,9 @@ export const serviceCidrDefinition = defineKind({
   resource: 'servicecidrs',
   namespaced: false,
   subresources: [statusSubresource(kind)],
-  columns: [column<ServiceCIDR>('CIDRs', 'Blocks of addresses.', ({ spec }) => (spec?.cidrs ?? []).join(','))],
+  columns: [
+    column<ServiceCIDR>('CIDRs', 'The address ranges in CIDR notation.', ({ spec }) => (spec?.cidrs ?? []).join(',')),
+  ],
   strategy: typedStrategy<ServiceCIDR>({
     prepareForCreate(range) {
       range.status = {};

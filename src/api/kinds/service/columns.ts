@@ -8,13 +8,19 @@ export const serviceColumns = [
   column<Service>('Type', 'How the Service is reached.', ({ spec }) => spec?.type ?? ''),
   column<Service>(
     'Cluster-IP',
-    'Address within the cluster.',
+    'The address of the Service within the cluster.',
     ({ spec }) => spec?.clusterIPs?.[0] || spec?.clusterIP || none,
   ),
-  column<Service>('External-IP', 'Addresses from outside.', externalIp),
-  column<Service>('Port(s)', 'Ports, with node ports where there are any.', ports),
+  column<Service>(
+    'External-IP',
+    'The addresses at which the Service is reached from outside the cluster, or its external name.',
+    externalIp,
+  ),
+  column<Service>('Port(s)', 'The ports of the Service, each with its node port if it has one.', ports),
   ageColumn,
-  column<Service>('Selector', 'Which pods belong to it.', ({ spec }) => formatLabels(spec?.selector), { priority: 1 }),
+  column<Service>('Selector', 'The label selector for the pods.', ({ spec }) => formatLabels(spec?.selector), {
+    priority: 1,
+  }),
 ];
 
 function externalIp({ spec, status }: Service): string {

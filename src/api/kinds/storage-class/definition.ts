@@ -26,7 +26,7 @@ export const storageClassDefinition = defineKind({
   allColumns: [
     column<StorageClass>(
       'Name',
-      'Name of the class; the default one is marked.',
+      'The name of the class, followed by "(default)" for a default class.',
       ({ metadata }) => {
         const isDefault = defaultMarks.some((mark) => metadata?.annotations?.[mark] === 'true');
         return `${metadata?.name ?? ''}${isDefault ? ' (default)' : ''}`;

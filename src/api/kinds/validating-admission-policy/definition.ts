@@ -22,7 +22,7 @@ export const validatingAdmissionPolicyDefinition = defineKind({
   columns: [
     column<ValidatingAdmissionPolicy>(
       'Validations',
-      'How many rules it has.',
+      'The number of validations.',
       ({ spec }) => spec?.validations?.length ?? 0,
       { type: 'integer' },
     ),

@@ -16,7 +16,7 @@ const common = {
   columns: [
     column<MutatingWebhookConfiguration | ValidatingWebhookConfiguration>(
       'Webhooks',
-      'How many webhooks it has.',
+      'The number of webhooks.',
       ({ webhooks }) => webhooks?.length ?? 0,
       { type: 'integer' },
     ),

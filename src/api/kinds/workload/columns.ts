@@ -24,5 +24,5 @@ export const workloadColumns: readonly Column[] = [
     ({ spec }) => containerImages(spec?.template?.spec?.containers),
     wide,
   ),
-  column<Workload>('Selector', 'Which pods belong to it.', ({ spec }) => formatSelector(spec?.selector), wide),
+  column<Workload>('Selector', 'The label selector for the pods.', ({ spec }) => formatSelector(spec?.selector), wide),
 ];
