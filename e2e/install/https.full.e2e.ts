@@ -66,7 +66,7 @@ const enable = (...more: string[]) => [
   ...['--set', `server=${pebble.directoryUrl}`, '--set-file', `ca=${pebble.serverCaFile}`, ...more],
 ];
 
-/** Fetches the page with curl, which trusts only Pebble's root, and returns the certificate that it was served. */
+/** Fetches the page with curl, which trusts only Pebble's root, and returns the server's certificate. */
 async function visit(host = site.host, address = site.address): Promise<X509Certificate> {
   const trust = ['--cacert', rootFile, '--noproxy', '*', '--resolve', `${host}:443:${address}`];
   const output = await client('curl', '-sSf', '--max-time', '10', ...trust, '-w', '%{certs}', `https://${host}/`);

@@ -60,7 +60,7 @@ async function deploy(version: string): Promise<void> {
   await run(alive(), 'addon', 'enable', 'site', '-f', '/root/site.json');
 }
 
-/** Waits until only the three new pods of the site and of Traefik are left. */
+/** Waits until the site and Traefik each have three ready pods, and no other pods are left. */
 async function settle(): Promise<void> {
   const states = async () => {
     const pods: Pod[] = JSON.parse(await run(alive(), 'get', 'pods', '-A', '-o', 'json')).items;

@@ -1,6 +1,6 @@
 /**
- * Moves a master on a worker machine from root to its own user, and checks that root's commands on its files still
- * work.
+ * Switches the master on a machine that is also a worker from root to its own user, and checks that root can still run
+ * the commands that use the master's files.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

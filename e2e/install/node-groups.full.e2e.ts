@@ -1,6 +1,7 @@
 /**
- * A cloud adds machines for pending pods in one step, and removes them when the pods end. TRIMAST_NODE_GROUP_PODS sets
- * the number of pods. The default of 8 needs 2 machines, and 200 need 5. The time of each step is printed.
+ * Tests that a node group adds machines for pending pods in one step, and removes the machines when the pods are
+ * deleted. TRIMAST_NODE_GROUP_PODS sets the number of pods. The default of 8 pods needs 2 machines, and 200 pods need
+ * 5. The time of each step is printed.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

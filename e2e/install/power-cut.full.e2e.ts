@@ -127,7 +127,8 @@ test('pods start and stop after a power cut that follows a pod start, and after 
 }, 600_000);
 
 /**
- * Shell conditions that identify the successive on-disk states of a command. The power is cut once at each condition.
+ * Shell conditions for the successive on-disk states that `init` and `join` go through. The power is cut once in each
+ * state.
  */
 const masterSteps = [
   '[ -e /etc/trimast/pki/ca.key ]',

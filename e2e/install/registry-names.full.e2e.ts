@@ -1,4 +1,7 @@
-/** Tests that nodes can pull from the built-in registry under every name and address of the cluster. */
+/**
+ * Tests that nodes can pull from the built-in registry through the cluster's virtual address, API name and master
+ * addresses.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

@@ -1,4 +1,7 @@
-/** `trimast config` on three masters: changes apply without a restart, and survive failures and a restore. */
+/**
+ * Tests `trimast config` on three masters: changes apply without a restart, reach a master that was down, and survive a
+ * restore.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';

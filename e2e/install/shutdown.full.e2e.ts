@@ -93,7 +93,7 @@ test("pods leave the endpoints and get their grace period at shutdown, and survi
   await waitFor('the store to start', async () => (await log()) === 'started\n', 120_000);
   await waitFor('the job to start', async () => (await statusOf('job'))?.phase === 'Running');
   await machine.writeFile('/etc/systemd/system/open-iscsi.service', iscsiUnit);
-  // Reverts the unit to the form that an earlier version wrote.
+  // Reverts the agent's unit to the form that an earlier release wrote.
   await machine.must('sed', '-i', '/^After=remote-fs/d', '/etc/systemd/system/trimast-agent.service');
   await machine.must('systemctl', 'daemon-reload');
   await machine.must('systemctl', 'start', 'open-iscsi');

@@ -1,6 +1,6 @@
 /**
- * On a machine with systemd, the services that `init` sets up must return after a reboot and keep the administrator's
- * drop-ins.
+ * Tests that on a machine with systemd, the master that `init` sets up returns after a reboot and keeps the
+ * administrator's drop-in file.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -12,7 +12,7 @@ import { copyPackages } from '../support/packages.ts';
 
 const work = mkdtempSync(join(tmpdir(), 'trimast-upgrade-machines-'));
 const out = join(work, 'out');
-/** What the package depends on and recommends. */
+/** The packages that Trimast's package depends on or recommends. */
 const packages = [
   ...['containerd', 'runc', 'containernetworking-plugins', 'nftables', 'iproute2', 'mount', 'conntrack', 'catatonit'],
   ...['busybox-static', 'libatomic1', 'libstdc++6', 'e2fsprogs', 'restic'],

@@ -50,7 +50,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
     const client = clientOf(master);
     const kinds = oldKinds.filter((kind) => kind.verbs.includes('list') && kind.kind !== 'Event' && !kind.stored);
     const lists = kinds.map(async (kind) => {
-      // Lists v1 after the upgrade, because v1beta1 is switched off before the upgrade.
+      // After the upgrade, lists v1 in place of v1beta1, which is disabled before the upgrade.
       const isUpgraded = kind.version === 'v1beta1' && before !== undefined;
       const { items } = await client.list<KubernetesObject>({ ...kind, version: isUpgraded ? 'v1' : kind.version });
       return items.map((item) => ({ ...item, apiVersion: apiVersionOf(kind), kind: kind.kind }));
@@ -152,7 +152,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
       return unknownFields(object, { $ref: schema }, nameOf(object));
     });
     expect(unknown).toEqual([]);
-    // The old master can still write what the new ones wrote.
+    // Checks that the old master can still update an object that the new masters wrote.
     await clientOf(last).patch(of('apps', 'statefulsets'), { namespace: 'default', name: 'statefulset' }, 'merge', {
       metadata: { annotations: { by: 'old' } },
     });
@@ -166,7 +166,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
     await touchWorkloads(7);
     const after = await everything(masters[0]!);
     const byUid = new Map(after.map((object) => [object.metadata?.uid, object]));
-    // Objects of these kinds expire, and the APIService of the disabled version is removed.
+    // Skips the kinds whose objects expire, and the APIService of the disabled version, which is removed.
     const lasting = before
       .filter(({ kind }) => !['Job', 'Lease', 'CertificateSigningRequest'].includes(kind!))
       .filter(({ metadata }) => metadata?.name !== 'v1beta1.admissionregistration.k8s.io');

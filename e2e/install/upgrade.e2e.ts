@@ -75,7 +75,7 @@ test.skipIf(!hasReleased).each(releases)(
       console.log(`upgrade: ${acknowledged.length} writes, ${history.retries} retries, longest gap ${gapMs} ms`);
       tellGaps(history, join(cluster.dir, 'logs'));
       expect(history.failures).toEqual([]);
-      // Every leader handed over leadership before it exited.
+      // Checks that no master logged a failed leadership transfer.
       for (const { name } of (await cluster.status()).members.filter(({ kind }) => kind === 'master'))
         expect(logOf(name)).not.toContain('leadership transfer failed');
       const { items } = await client.list<ConfigMap>(resources.configMaps, { namespace: 'default' });

@@ -1,9 +1,9 @@
 /**
- * Exactly one node, the holder, must answer for a load balancer address, however that node is partitioned. Needs root,
- * because nodes are network namespaces.
+ * Tests that exactly one node, the holder, answers for a load balancer address, whichever members that node is cut off
+ * from. Needs root, because nodes are network namespaces.
  *
- * TRIMAST_ADDRESS_FAULTS=200 injects that many faults in sequence and enforces the limits: two nodes answer for at most
- * one second, and another node answers within two seconds.
+ * TRIMAST_ADDRESS_FAULTS=200 injects 200 faults in sequence and enforces the limits: two nodes may answer at the same
+ * time for at most one second, and the address may go unanswered for at most two seconds.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,12 +23,12 @@ const cluster = new Cluster();
 let workers: Place[] = [];
 let masters: Place[] = [];
 let addresses: string[] = [];
-/** The agent's PID and the MAC address of each worker. */
+/** The PID of each worker's agent, and each worker's MAC address. */
 const agents = new Map<string, number>();
 const macs = new Map<string, string>();
 let watch: LinkWatch | undefined;
 
-/** The faults, keyed by what the holder is cut off from. `asleep` also freezes its agent. */
+/** The faults, keyed by the members that the holder is cut off from. `asleep` also freezes the holder's agent. */
 const faults = {
   masters: (holder: Place) => cutFrom(holder, masters),
   peers: (holder: Place) => cutFrom(holder, others(holder)),

@@ -1,6 +1,6 @@
 /**
- * Nodes announce off-link load balancer addresses to a BIRD router, which spreads connections over them. Needs root and
- * `bird`.
+ * Tests that nodes announce off-link load balancer addresses to a BIRD router, which spreads connections over the
+ * nodes. Needs root and `bird`.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { accessSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * Tests flannel as the pod network of a local cluster, and the switches for Trimast's Service proxy and policies. Needs
- * root and Go.
+ * Tests flannel as the pod network of a local cluster, and the settings that disable Trimast's Service proxy and
+ * NetworkPolicy enforcement. Needs root and Go.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -21,7 +21,7 @@ const people = [
 ] as const;
 type Person = (typeof people)[number];
 const ports = [8080, 8081, 9090, 9091] as const;
-/** The time within which every allowed connection must succeed once. */
+/** Every allowed connection must succeed at least once within this time. */
 const answersMs = 60_000;
 /** The UDP and SCTP ports, which a program from the host serves. */
 const datagramPorts = [8080, 8081] as const;
@@ -109,7 +109,7 @@ spec:
     ports: [{ port: 53, protocol: UDP }]
 `;
 
-/** An independent statement of what the policies above allow. */
+/** Whether the policies above allow the connection. Computed independently of Trimast's policy code. */
 function isAllowed(from: Person, to: Person, port: number, protocol: Protocol): boolean {
   if (from === to) return true;
   const isClientOfBlue = from.namespace === 'blue' && from.role === 'client';

@@ -1,6 +1,6 @@
 /**
- * Tests every way to reach a Service across two nodes, during changes and during agent and node failures. Needs root,
- * because nodes are network namespaces.
+ * Tests ClusterIPs, node ports and load balancer addresses across two nodes, also during a rolling update and agent and
+ * node failures. Needs root, because nodes are network namespaces.
  */
 import { execFile } from 'node:child_process';
 import { copyFileSync, mkdirSync, readFileSync } from 'node:fs';
@@ -70,7 +70,8 @@ spec: { type: NodePort, selector: { app: echo }, ports: [{ port: 9000 }] }
 let connections: readonly NodeProgram<ConnectionReport>[] = [];
 
 beforeAll(async () => {
-  // A NotReady node loses its endpoints. The long grace period keeps that from happening in these tests.
+  // The pods of a NotReady node are removed from the endpoints. The long node grace period prevents that in these
+  // tests.
   await cluster.up('--masters', '1', '--workers', '2', '--node-grace-seconds', '300');
   await cluster.kubectl('apply -f -', deployment('one'));
   const services = [

@@ -1,6 +1,6 @@
 /**
- * Tests that one team's Services and policies do not block another team's, and that an object that a node cannot load
- * gets an event.
+ * Tests that the Services and NetworkPolicies of one namespace do not block those of another, and that an object gets
+ * an event if a node cannot load its rules.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from '../support/cluster.ts';

@@ -1,7 +1,7 @@
 /**
- * Kills the agent and its runtime at random moments while pods start, are probed and stop. Running containers must
- * continue, none may run twice, and nothing may leak. TRIMAST_AGENT_KILLS and TRIMAST_RUNTIME_KILLS set the number of
- * kills, and TRIMAST_SEED replays a run's timing.
+ * Kills the agent and containerd at random moments while pods start, are probed and stop. Running containers must
+ * continue, no container may run twice, and nothing may leak. TRIMAST_AGENT_KILLS and TRIMAST_RUNTIME_KILLS set the
+ * number of kills, and TRIMAST_SEED replays a run's timing.
  */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';

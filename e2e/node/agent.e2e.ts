@@ -1,6 +1,6 @@
 /**
- * Tests node features with stock kubectl on one cluster: in-place resize, debug containers, evictions and usage
- * metrics.
+ * Tests node features on one cluster, mostly with stock kubectl, such as in-place resize, exec, debug containers,
+ * evictions and usage metrics.
  */
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';

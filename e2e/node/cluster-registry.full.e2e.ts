@@ -14,7 +14,7 @@ import { makeArchive } from '../support/program-image.ts';
 const run = promisify(execFile);
 const cluster = new Cluster();
 const folder = mkdtempSync(join(tmpdir(), 'trimast-own-registry-'));
-/** Docker keeps one subdirectory per registry here. */
+/** Docker looks here for the CA certificates of registries, in one subdirectory per registry. */
 const dockerCertificates = '/etc/docker/certs.d';
 
 let registry: { url: string; caFile: string; username: string; password: string };

@@ -1,4 +1,7 @@
-/** Nodes fetch images from each other. Tested with a registry that logs its requests, and then without a registry. */
+/**
+ * Tests that nodes fetch images from each other, first with a registry that logs its requests, and then with that
+ * registry down.
+ */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

@@ -125,7 +125,7 @@ async function restPods(): Promise<void> {
   for (const name of podNames) {
     const sign = join(signs, name);
     rmSync(sign, { force: true });
-    // The file may be empty for a moment.
+    // Retries, because the file may be missing or empty for a moment.
     const over = await waitFor(`${name} to rest`, async () => Number(readFileSync(sign, 'utf8')) || undefined, limitMs);
     await waitFor(`the lines of ${name}`, async () => counts.get(name)![over * linesPerRound - 1]! > 0, limitMs);
   }

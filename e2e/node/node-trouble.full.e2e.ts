@@ -13,7 +13,7 @@ const cluster = new Cluster();
 const data = join(cluster.dir, 'data/worker-1');
 const limitMs = 120_000;
 const gibibyte = 2 ** 30;
-/** The additional memory and process count that put the node under pressure. */
+/** The additional memory use and number of processes that put the node under pressure. */
 const spare = { memoryBytes: 3 * gibibyte, processes: 2_500 };
 const proc = (name: string) => readFileSync(join('/proc', name), 'utf8');
 const availableMemoryBytes = () => Number(/^MemAvailable:\s+(\d+)/m.exec(proc('meminfo'))![1]) * 1024;

@@ -121,7 +121,7 @@ test('a node becomes ready again without pod restarts after its agent was paused
   const pausedMs = performance.now();
   await nodeReady('worker-1', 'Unknown');
   await waitFor('its pods not ready', async () => on('worker-1', await pods('patient')).every((pod) => !isReady(pod)));
-  // Pauses long enough for the keepalives of the agent's connections to expire too.
+  // Pauses the agent long enough that its connections' keepalives expire too.
   await sleep(Math.max(0, pausedMs + 15_000 - performance.now()));
   await cluster.must('resume', 'worker-1');
   await nodeReady('worker-1', 'True', 15_000);

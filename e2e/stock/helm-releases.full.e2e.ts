@@ -1,4 +1,4 @@
-/** Runs the real Helm, with a release in the namespace of a team that has the `edit` role. */
+/** Runs the real Helm, with releases in namespace `a`, where the user `team` has the `edit` role. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -44,7 +44,10 @@ const state = (name: string) => cluster.kubectl(`-n a get configmap ${name} -o j
 const ready = (name: string, field: string) =>
   cluster.kubectl(`-n kube-system get helmchart ${name} -o jsonpath={.status.conditions[0].${field}}`);
 
-/** Returns the Secret of a release's first revision, with team B's ConfigMap added to its manifest. */
+/**
+ * Returns the Secret of a release's first revision, renumbered to `version`, with a ConfigMap of namespace `b` added to
+ * its manifest.
+ */
 async function edited(name: string, version = 1): Promise<string> {
   const { metadata, data, ...rest } = await cluster.json<Secret>(`-n a get secret sh.helm.release.v1.${name}.v1`);
   const release = JSON.parse(gunzipSync(Buffer.from(atob(data!.release!), 'base64')).toString());
@@ -87,7 +90,7 @@ test('the team cannot change a revision, and the release upgrades and uninstalls
   await expect(helm('--kube-as-user', 'team', 'rollback', 'shop', '1')).rejects.toThrow(refusal);
   expect(await helm('--kube-as-user', 'team', 'history', 'shop')).toMatch(/deployed/);
 
-  // Deletes the chart's admission policy, to simulate a chart that an older version installed.
+  // Deletes the chart's admission policy, to simulate a chart that an earlier Trimast release installed.
   const policies = (await cluster.kubectl('get validatingadmissionpolicies -o name')).match(/.*helm-release.*/g)!;
   await cluster.kubectl(`delete ${policies.join(' ')} --wait=false`);
   await applyChart('shop', 'big');

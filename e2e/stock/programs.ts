@@ -57,7 +57,7 @@ export class Programs {
   }
 }
 
-/** Returns undefined if the process does not exist or is a zombie. */
+/** Returns the process's arguments, or undefined if the process does not exist or is a zombie. */
 function commandLine(pid: number): string[] | undefined {
   try {
     const text = readFileSync(`/proc/${pid}/cmdline`, 'utf8');

@@ -72,7 +72,7 @@ export class StockCluster {
     await cluster.kubectl('-n kube-system rollout status deployment/coredns --timeout=180s');
   }
 
-  /** Stops the stock components. `trimast down` stops the masters. */
+  /** Stops the stock components and removes their nodes. `trimast down` stops the masters. */
   async down(): Promise<void> {
     const names = this.#programs.names();
     const stop = (prefix: string) =>

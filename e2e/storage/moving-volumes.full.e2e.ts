@@ -1,5 +1,5 @@
 /**
- * A database's node fails in several ways. The database must restart elsewhere without operator action and with all
+ * Fails a database's node in several ways. The database must restart elsewhere without operator action and with all
  * committed rows, and its volume must never be on two nodes. The test prints the time until commits resume.
  * TRIMAST_MOVES sets the number of moves (default 3), each about 90 s.
  */
@@ -126,7 +126,7 @@ const losses: Record<string, (worker: string) => Promise<Loss>> = {
     const pids = processesOf(worker, [await pidOf(worker), await pidOf(`${worker}-containerd`)]);
     const atMs = performance.now();
     for (const pid of pids) kill(pid, 'SIGKILL');
-    // A real machine's mounts would be lost with it, so they are unmounted too.
+    // Unmounts the worker's volumes too, because a real machine would lose its mounts.
     await waitFor('the processes to end', async () => pids.every((pid) => !isRunning(pid)));
     for (const target of mountsOf(worker)) execFileSync('umount', [target]);
     return { atMs, mend: () => cluster.up() };

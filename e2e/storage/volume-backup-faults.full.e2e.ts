@@ -1,4 +1,4 @@
-/** The leader or the agents are killed at each step of a backup, a restore and a move. */
+/** Kills the leader or the agents at each step of a backup, a restore and a move. */
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -11,7 +11,7 @@ import { VolumeApp } from '../support/volume-app.ts';
 
 const cluster = new Cluster();
 const place = join(cluster.dir, 'place');
-/** Each hook blocks for as long as the test keeps its hold file. */
+/** Each hook blocks for as long as its file `/tmp/hold-STEP` exists. */
 const hook = (step: string, work: string) =>
   `touch /tmp/in-${step}; while [ -e /tmp/hold-${step} ]; do sleep 0.2; done; ${work}`;
 const env = {
@@ -144,7 +144,7 @@ describe.each(['leader', 'agents'] as const)('when the test kills the %s', (vict
       expect(await checksum(app)).toBe(original);
       expect(images()).toHaveLength(1);
 
-      // The pod of the copy waits throughout the restore, and must see the whole file when it starts.
+      // The pod that uses the restored claim waits throughout the restore, and must see the whole file when it starts.
       const copy = new VolumeApp(cluster, 'copy');
       const restoring = run('backup', 'restore', app.claim, '--as', copy.claim);
       await waitFor('the claim', () => cluster.kubectl(`get pvc ${copy.claim}`));

@@ -19,8 +19,8 @@ const app = new VolumeApp(cluster, 'app', {
 });
 
 /**
- * This directory comes first in the agent's PATH. Its `fsfreeze` stops the process named in `hold` as soon as the
- * volume is frozen.
+ * This directory comes first in the agent's PATH. As soon as the volume is frozen, its `fsfreeze` sends SIGSTOP to the
+ * process whose PID is in the file `hold`.
  */
 const shims = join(cluster.dir, 'shims');
 const hold = join(shims, 'hold');

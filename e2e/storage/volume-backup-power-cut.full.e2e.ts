@@ -20,7 +20,10 @@ const notes = '/run/notes';
 let machines: MachineSet;
 let machine: Machine;
 
-/** These shims come first in the agent's PATH. Each runs the real tool and then hangs, if the test has requested it. */
+/**
+ * These shims come first in the agent's PATH. Each runs the real tool, and then hangs if the test has created the file
+ * `hold-STEP`.
+ */
 const hang = (step: string) => `if rm ${notes}/hold-${step} 2>/dev/null; then touch ${notes}/held; exec sleep 3600; fi`;
 const shims = {
   fsfreeze: `/usr/sbin/fsfreeze "$@" || exit\n${hang('freeze')}`,

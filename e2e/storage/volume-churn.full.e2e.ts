@@ -21,7 +21,7 @@ const batch = 20;
 const alive = 3;
 const limitMs = 900_000 + count * 6_000;
 const maxPauseMs = 4_000;
-/** The minimum time between two kills, so that the restarted process resumes its work. */
+/** The minimum time between two kills, so that the restarted process has time to resume its work. */
 const restMs = 4_000;
 const settledWithinMs = 600_000;
 

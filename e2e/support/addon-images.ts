@@ -1,6 +1,6 @@
 /**
- * Builds the add-ons' images for tests, which reach no registry. Each function packages a build of the program under
- * the upstream image name, and returns the path of a cached archive for `trimast image load`.
+ * Builds the add-ons' images for tests, which cannot reach a registry. Each function packages a build of the program
+ * under the upstream image name, and returns the path of a cached archive for `trimast image load`.
  */
 import { join, resolve } from 'node:path';
 import { buildCertManager, cached, certManagerSourceHash, gatewayApiProgram, installConda } from './addon-programs.ts';

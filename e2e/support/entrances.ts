@@ -24,7 +24,7 @@ export interface GrpcResult {
   readonly status: number | undefined;
   readonly message: string;
   readonly isClosed: boolean;
-  /** The start of the first message. */
+  /** The first chunk of response data. */
   readonly data?: Buffer;
 }
 
@@ -81,7 +81,7 @@ export class Entrances {
     return { code: response.statusCode!, headers: response.headers, text: await text(response) };
   }
 
-  /** Sends one message, and resolves with the status or at the first message of a stream. */
+  /** Sends one gRPC message. Resolves at the first response data, at the status, or when the connection closes. */
   grpc(
     { address, ports }: Member,
     port: string,

@@ -2,7 +2,7 @@
 import { globSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Flips one bit. The default offset is a quarter into the file, where tables hold data. */
+/** Flips one bit. The default offset is a quarter into the file, where a table file of the store holds data. */
 export function flipBit(file: string, at = Math.floor(statSync(file).size / 4)): void {
   const bytes = readFileSync(file);
   bytes[at]! ^= 4;

@@ -30,8 +30,9 @@ function flanneld(): Promise<string> {
 }
 
 /**
- * Flannel's own CNI plugin is a separate project that only passes subnet.env on to a stock plugin. Here a shell does
- * that, and installs `ptp` under a new name, so that pods start only if both standard directories work.
+ * Flannel's own CNI plugin is a separate project that only passes subnet.env on to a stock plugin. This script does
+ * that in its place. It installs `ptp` under a new name, so that pods start only if the node reads both /opt/cni/bin
+ * and /etc/cni/net.d.
  */
 const install = `
   until [ -f /run/flannel/subnet.env ]; do sleep 1; done

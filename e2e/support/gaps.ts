@@ -48,7 +48,7 @@ export async function noted<T>(calls: Call[], what: string, call: () => Promise<
   }
 }
 
-/** Prints as many gaps as TRIMAST_TELL_GAPS requests. `logsDir` is the cluster's log directory. */
+/** Prints the longest gaps, as many as TRIMAST_TELL_GAPS requests. `logsDir` is the cluster's log directory. */
 export function tellGaps(
   { acknowledgedAtMs, calls }: { readonly acknowledgedAtMs: readonly number[]; readonly calls: readonly Call[] },
   logsDir: string,

@@ -1,6 +1,7 @@
 /**
- * Steady HTTPS requests, alternately on new and on reused connections. It measures availability, so it accepts any
- * certificate. The requests come from a child process in the machines' network, which reports when its input ends.
+ * Sends steady HTTPS requests, alternately on new and on reused connections. It measures only availability, so it
+ * accepts any certificate. The requests come from a child process in the machines' network, which reports when its
+ * input ends.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-/** Runs a master of a local cluster as systemd does: through the launcher, without the repairs of `trimast start`. */
+/** Runs a master of a local cluster as systemd would: directly through the launcher, not through `trimast start`. */
 import { execFileSync, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,8 @@ export interface MasterService {
   readonly configFile: string;
   log(): string;
   /**
-   * Starts the master. `wrapper` is a command that executes its further arguments. `trimast down` stops the process.
+   * Starts the master. `wrapper` is a command prefix that receives the master's command line as arguments. `trimast
+   * down` stops the process.
    */
   start(wrapper?: readonly string[]): ReturnType<typeof spawn>;
 }

@@ -1,4 +1,7 @@
-/** Pods that show whether they got their grace period. Each writes what happens to it into `/data/log`. */
+/**
+ * Pods for checking that a shutdown grants the grace period. The pod `store` logs each step of its start and stop to
+ * `/data/log`.
+ */
 
 const container = (name: string, script: string, more: object = {}) => ({
   name,

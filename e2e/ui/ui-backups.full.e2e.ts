@@ -1,4 +1,4 @@
-/** Failed and stale backups appear on the overview. */
+/** Tests that failed and stale backups appear on the dashboard's overview. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

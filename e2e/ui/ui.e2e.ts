@@ -270,7 +270,8 @@ test('a page of another origin can neither frame the dashboard nor forge request
     expect(other.frames()[1]?.url()).toMatch(/^chrome-error:/);
     const namespaces = new URL('/api/v1/namespaces', ui).href;
     await other.evaluate(async (url) => {
-      // A body without a content type causes no CORS preflight, and the server would accept it.
+      // Sends a body without a content type, because that causes no CORS preflight and the API server accepts such
+      // bodies.
       const body = new Blob([JSON.stringify({ metadata: { name: 'forged' } })]);
       await fetch(url, { method: 'POST', mode: 'no-cors', credentials: 'include', body }).catch(() => undefined);
     }, namespaces);

@@ -65,10 +65,8 @@ async function makeGuest(folder: string): Promise<void> {
 }
 
 /**
- * Runs `test.sh` from the directory `files` in the guest, with the product at /opt/trimast. Resolves to its exit code
- * and output.
- *
- * `folder` caches the guest for later runs.
+ * Runs `test.sh` from the directory `files` in the guest, with the product at /opt/trimast. Resolves to the script's
+ * exit code and output. The guest is cached in `folder` for later runs.
  */
 export async function runInGuest(folder: string, files: string): Promise<{ code: number; log: string }> {
   mkdirSync(folder, { recursive: true });

@@ -1,7 +1,7 @@
 /**
  * A `trimast.cloud.v1` provider backed by test machines. It has one node group. Machines are created, started and
  * joined when the group grows, and destroyed with their disks when it shrinks. Each machine sees all of this host's
- * CPUs and memory, so the excess is reserved to keep it from pods.
+ * CPUs and memory, so `systemReserved` withholds the excess from pods.
  */
 import { cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
@@ -27,7 +27,7 @@ export interface CloudOptions {
   /** The resources of each machine that are available to pods. Default: all of the host's. */
   readonly cpus?: number;
   readonly memoryMiB?: number;
-  /** Called for each action of the cloud. */
+  /** Receives a log line when the group grows, and when a machine joins, fails to start or is removed. */
   readonly log?: (line: string) => void;
 }
 

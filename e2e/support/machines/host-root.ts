@@ -1,5 +1,5 @@
 /**
- * Builds a minimal Debian root directory from this machine's installed packages, in two seconds and without a mirror.
+ * Builds a minimal Debian root directory from this machine's installed packages, within seconds and without a mirror.
  * Its dpkg database is valid, so packages can be installed with dependency checks. It has this machine's Debian
  * release; use `ensureRoot` for other releases.
  */

@@ -15,7 +15,7 @@ export interface SetOptions {
   readonly init?: string;
   /** Host directories that every machine mounts read-only at the same path. */
   readonly hostFolders?: readonly string[];
-  /** A power failure loses what was not synced, as on a real host. */
+  /** Whether a power failure loses writes that were not synced, as on a real host. */
   readonly losesUnsyncedWrites?: boolean;
 }
 

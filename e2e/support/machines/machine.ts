@@ -33,13 +33,16 @@ export interface MachineOptions {
   readonly set: string;
   /** A Debian root directory. It is never written to. */
   readonly root: string;
-  /** The first process. If empty, a process that only waits. */
+  /** The program that runs as PID 1. If empty, PID 1 only waits. */
   readonly init: string;
   /** Host directories that are mounted read-only at the same path in the machine. */
   readonly hostFolders: readonly string[];
   /** The content of /etc/hosts. */
   readonly hosts: string;
-  /** Whether the disk is an image (see `disk-image.ts`), whose files the host cannot access. */
+  /**
+   * Whether the disk is an ext4 image that loses unsynced writes at power-off (see `disk-image.ts`). The host cannot
+   * access the files in such an image.
+   */
   readonly losesUnsyncedWrites: boolean;
 }
 
@@ -100,7 +103,10 @@ export class Machine {
     if ((await this.run('test', '-x', '/etc/rc.local')).code === 0) await this.daemon('rc.local', '/etc/rc.local');
   }
 
-  /** Kills all processes at once. The disk is kept, but an image loses its unsynced writes. */
+  /**
+   * Kills all processes at once. The disk is kept, but with `losesUnsyncedWrites` it loses the writes that were not
+   * synced.
+   */
   async powerOff(): Promise<void> {
     const first = this.#first();
     const isImage = existsSync(this.#image);

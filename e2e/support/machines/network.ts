@@ -35,7 +35,10 @@ export async function makeNetwork(namespace: string): Promise<void> {
   await must('ip', ['netns', 'exec', namespace, 'sh', '-c', 'echo 1 >/proc/sys/net/ipv4/ip_forward']);
 }
 
-/** Connects a machine that has just started. Its previous link was removed with its namespace. */
+/**
+ * Connects a machine that has just started. First deletes the link from the machine's previous boot, if it still
+ * exists.
+ */
 export async function connectMachine(namespace: string, name: string, index: number, pid: number): Promise<void> {
   await run('ip', ['-n', namespace, 'link', 'delete', name]);
   await must('ip', [
