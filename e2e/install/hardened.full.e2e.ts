@@ -55,7 +55,7 @@ async function statusOf(url: string): Promise<number> {
   return Number(await script(get, url));
 }
 
-test('1.1, 4.1: other users cannot access the files, and masters do not run as root', async () => {
+test('1.1, 4.1: other users cannot access the configuration, keys and data, and masters do not run as root', async () => {
   for (const machine of machines.machines) {
     const open = `find /etc/systemd/system/trimast-*.service -perm /077
       find /etc/trimast -type f ! -name '*.crt' -perm /037
@@ -80,7 +80,7 @@ test('1.2.1, 4.2.1: anonymous callers get health checks only', async () => {
   expect(await statusOf(`https://${worker.address}:10250/pods`)).toBe(401);
 });
 
-test('1.2.29, 4.2.12: no port accepts CBC with SHA-1, also after a renewal', async () => {
+test('1.2.29, 4.2.12: the ports of a master and a worker refuse SHA-1 cipher suites, also after certificates are renewed', async () => {
   const handshakes = `
     const file = (name) => fs.readFileSync('/etc/trimast/pki/' + name);
     const identity = { ca: file('ca.crt'), cert: file('m2.crt'), key: file('m2.key'), maxVersion: 'TLSv1.2' };
@@ -100,7 +100,7 @@ test('1.2.29, 4.2.12: no port accepts CBC with SHA-1, also after a renewal', asy
   expect(await script(handshakes, ...ports)).toBe(expected);
 }, 300_000);
 
-test('1.2.3, 1.2.11, 5.2: admission denies external IPs and enforces pod security and image pulls', async () => {
+test('1.2.3, 1.2.11, 5.2: admission denies external IPs, enforces pod security and sets imagePullPolicy to Always', async () => {
   const service = v1('Service', 'grab', { spec: { ports: [{ port: 80 }], externalIPs: ['192.0.2.1'] } });
   expect(await apply(service)).toContain('Use of external IPs is denied');
   const spec = { nodeSelector: { never: 'runs' }, containers: [{ name: 'main', image: 'app:1' }] };
@@ -131,7 +131,7 @@ test('1.2.9: a flood of Events is refused', async () => {
   expect(await script(flood, `https://${second.address}:6443`)).toContain('on type Namespace for key kube-public');
 }, 300_000);
 
-test('1.2.30, 4.2.5, 4.2.13, 4.2.14: a restricted pod runs with seccomp and a token that is valid for one hour', async () => {
+test('1.2.30, 4.2.5, 4.2.13, 4.2.14: pods run with seccomp, a PID limit and a token that is valid for one hour', async () => {
   const print =
     'grep Seccomp: /proc/self/status; cut -d. -f2 /var/run/secrets/kubernetes.io/serviceaccount/token; echo; sleep 3600';
   const container = {
@@ -159,7 +159,7 @@ test('1.2.30, 4.2.5, 4.2.13, 4.2.14: a restricted pod runs with seccomp and a to
   expect(await worker.must('cat', '/etc/trimast/agent.json')).toContain('streamIdleTimeoutMs');
 }, 300_000);
 
-test('1.2.16, 1.2.27, 3.2: a Secret is audited, and its value is in neither the audit log nor the data', async () => {
+test('1.2.16, 1.2.27, 3.2: a Secret is audited, and its value appears in neither the audit log nor the data directory', async () => {
   const value = 'planted-value-of-a-secret';
   await apply(v1('Secret', 'planted', { stringData: { value } }));
   const log = '/var/log/trimast/audit/audit.log';
@@ -171,7 +171,7 @@ test('1.2.16, 1.2.27, 3.2: a Secret is audited, and its value is in neither the 
   });
 });
 
-test('doctor can measure every member', async () => {
+test('doctor gets a report from all three members, without a permission error', async () => {
   const { stdout } = await first.run('trimast', 'doctor');
   expect(stdout).toContain('3 members reported');
   expect(stdout).not.toMatch(/EACCES|EPERM|not permitted/);

@@ -136,7 +136,7 @@ test(
   },
 );
 
-test('an annotated Gateway gets a certificate, although HTTP is redirected', slow, async () => {
+test('an annotated Gateway gets a certificate, although HTTP is redirected to HTTPS', slow, async () => {
   const redirect = '--entryPoints.web.http.redirections.entryPoint.to=websecure --entryPoints.web.allowACMEByPass=true';
   await trimast('addon', 'enable', 'ingress', '--set', `args=${redirect}`);
   const plain = ['--noproxy', '*', '--resolve', `${site.host}:80:${site.address}`, `http://${site.host}/`];
@@ -151,15 +151,19 @@ test('an annotated Gateway gets a certificate, although HTTP is redirected', slo
   await kubectl(`delete -f ${join(repository, 'examples/https-gateway.yaml')}`);
 });
 
-test('disabling keeps certificates and keys, and enabling resumes renewal with the same account', slow, async () => {
-  const account = await accountKey();
-  expect(account).not.toBe('');
-  await trimast('addon', 'disable', 'certificates');
-  await eventually('cert-manager to stop', async () => (await kubectl('get pods -n cert-manager -o name')) === '');
-  expect(await kubectl('get certificate website-tls -o name')).toContain('website-tls');
-  expect(await secretField('website-tls', 'key')).not.toBe('');
-  const kept = new X509Certificate(Buffer.from(await secretField('website-tls', 'crt'), 'base64'));
-  await trimast(...enable());
-  await renewalOf(kept);
-  expect(await accountKey()).toBe(account);
-});
+test(
+  'disabling the add-on keeps certificates and keys, and enabling it resumes renewal with the same ACME account',
+  slow,
+  async () => {
+    const account = await accountKey();
+    expect(account).not.toBe('');
+    await trimast('addon', 'disable', 'certificates');
+    await eventually('cert-manager to stop', async () => (await kubectl('get pods -n cert-manager -o name')) === '');
+    expect(await kubectl('get certificate website-tls -o name')).toContain('website-tls');
+    expect(await secretField('website-tls', 'key')).not.toBe('');
+    const kept = new X509Certificate(Buffer.from(await secretField('website-tls', 'crt'), 'base64'));
+    await trimast(...enable());
+    await renewalOf(kept);
+    expect(await accountKey()).toBe(account);
+  },
+);

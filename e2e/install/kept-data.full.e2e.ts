@@ -28,7 +28,7 @@ afterAll(async () => {
 
 const run = (machine: string, ...args: string[]) => machines.get(machine).must(...trimastCommand, ...args);
 
-test('a volume on a master and worker survives leave and reset, and is found again after a join', async () => {
+test('volume data on a machine that is master and worker survives leave and reset, and is found again after a join', async () => {
   const joinAs = async (role: string, ...more: string[]) =>
     run('m2', ...(await run('m1', 'token', 'create', role)).trim().split(' ').slice(1), ...more);
   await run('m1', 'init');

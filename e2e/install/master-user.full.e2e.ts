@@ -89,7 +89,7 @@ test(
 );
 
 test(
-  'the master replaces the CA together with its agent, and keeps the kubeconfig current',
+  'replacing the CA updates the kubeconfig, and the node on the same machine is Ready afterwards',
   async () => {
     const before = await sh('cat /etc/trimast/kubeconfig');
     await trimast('certs', 'authority', 'replace');
@@ -120,7 +120,7 @@ test(
 );
 
 test(
-  'root can restore a backup, convert the log and upgrade in place',
+  'root can restore a backup, run downgrade-log and upgrade, and the master still runs as its own user',
   async () => {
     await trimast('backup', 'create', '--to', '/root/backups');
     await sh('systemctl stop trimast-master');
@@ -139,7 +139,7 @@ test(
 );
 
 test(
-  "data that the master's user cannot access is never mistaken for a lost disk",
+  'a master whose user cannot access the Raft log refuses to start, and finds its data again as root',
   async () => {
     await sh(`systemctl stop trimast-master; cd /var/lib/trimast/master
     mkdir -m 700 /srv/disk; mv log /srv/disk; ln -s /srv/disk/log log; systemctl start trimast-master`);

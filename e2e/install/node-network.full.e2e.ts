@@ -33,7 +33,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('join refuses a machine without wg', async () => {
+test('join refuses a machine without the wg command, and names the package to install', async () => {
   await sh('m2', 'mv /usr/bin/wg /usr/bin/wg.away');
   const { code, stderr } = await machines.get('m2').run(launcher, ...line);
   await sh('m2', 'mv /usr/bin/wg.away /usr/bin/wg');

@@ -38,32 +38,36 @@ const sources: Readonly<Record<string, () => Promise<string>>> = {
   pack: async () => join(work, await run('npm', 'pack', '--silent', clone)),
 };
 
-test.each(Object.keys(sources))('npm install -g from %s', { timeout: 600_000 }, async (name) => {
-  const prefix = join(work, name);
-  await run('npm', 'install', '-g', '--prefix', prefix, '--no-audit', '--prefer-offline', await sources[name]!());
-  const installed = join(prefix, 'lib/node_modules/trimast');
-  const trimast = (...args: string[]) => run(join(prefix, 'bin/trimast'), '--dir', join(prefix, 'cluster'), ...args);
-  const showsHeading = async (heading: string) => {
-    const page = await (await browser.newContext()).newPage();
-    await page.goto(await trimast('ui', '--no-open'));
-    await page.getByRole('heading', { name: heading, exact: true }).waitFor();
-    // This page is loaded on demand, and includes the YAML library.
-    await page.goto(new URL('object/namespaces/default?tab=yaml', page.url()).href);
-    await expect.poll(() => page.getByRole('textbox', { name: 'YAML' }).inputValue()).toContain('name: default');
-    await page.context().close();
-  };
-  try {
-    await trimast('up', '--masters', '1', '--workers', '0');
-    await showsHeading('Masters');
-    expect(existsSync(join(installed, 'src/apiserver/dashboard/pages.json'))).toBe(false);
+test.each(Object.keys(sources))(
+  'after npm install -g from %s, the dashboard is served, and is rebuilt when its source changes',
+  { timeout: 600_000 },
+  async (name) => {
+    const prefix = join(work, name);
+    await run('npm', 'install', '-g', '--prefix', prefix, '--no-audit', '--prefer-offline', await sources[name]!());
+    const installed = join(prefix, 'lib/node_modules/trimast');
+    const trimast = (...args: string[]) => run(join(prefix, 'bin/trimast'), '--dir', join(prefix, 'cluster'), ...args);
+    const showsHeading = async (heading: string) => {
+      const page = await (await browser.newContext()).newPage();
+      await page.goto(await trimast('ui', '--no-open'));
+      await page.getByRole('heading', { name: heading, exact: true }).waitFor();
+      // This page is loaded on demand, and includes the YAML library.
+      await page.goto(new URL('object/namespaces/default?tab=yaml', page.url()).href);
+      await expect.poll(() => page.getByRole('textbox', { name: 'YAML' }).inputValue()).toContain('name: default');
+      await page.context().close();
+    };
+    try {
+      await trimast('up', '--masters', '1', '--workers', '0');
+      await showsHeading('Masters');
+      expect(existsSync(join(installed, 'src/apiserver/dashboard/pages.json'))).toBe(false);
 
-    // An update of the installation replaces the cached build.
-    const overview = join(installed, 'web/pages/overview.tsx');
-    writeFileSync(overview, readFileSync(overview, 'utf8').replace('<h2>Masters</h2>', '<h2>Updated</h2>'));
-    await trimast('down');
-    await trimast('up');
-    await showsHeading('Updated');
-  } finally {
-    await trimast('down', '--purge');
-  }
-});
+      // An update of the installation replaces the cached build.
+      const overview = join(installed, 'web/pages/overview.tsx');
+      writeFileSync(overview, readFileSync(overview, 'utf8').replace('<h2>Masters</h2>', '<h2>Updated</h2>'));
+      await trimast('down');
+      await trimast('up');
+      await showsHeading('Updated');
+    } finally {
+      await trimast('down', '--purge');
+    }
+  },
+);

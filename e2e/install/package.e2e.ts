@@ -99,7 +99,7 @@ test('the Debian package installs a master and upgrades while it runs; removal k
   expect(await machine.must('ls', '/etc', '/var/lib', '/var/log', '/var/cache')).not.toContain('trimast');
 });
 
-test('the archive runs from any directory', async () => {
+test('the archive runs from a directory with a space in its name', async () => {
   const machine = machines.get('tar');
   await machine.must(
     'sh',

@@ -84,7 +84,7 @@ async function runPod(name: string, node: Machine): Promise<void> {
   await node.must('timeout', `${timeoutMs / 1000}`, 'sh', '-c', `until [ -e /root/${name} ]; do sleep 1; done`);
 }
 
-test('the disk loses a file that was not synced, and keeps one that was', async () => {
+test('in a simulated power cut, the disk loses a file that was not synced and keeps one that was', async () => {
   await m1.must('sh', '-ec', 'cd /root; echo lost >lost; echo kept >kept; sync kept .');
   await cut(m1);
   expect((await m1.run('cat', '/root/kept', '/root/lost')).stdout).toBe('kept\n');

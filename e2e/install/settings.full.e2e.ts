@@ -37,7 +37,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('API names and the virtual address change on every master, and the certificates follow', async () => {
+test('a change of the API names and the virtual address needs --force, and updates the certificate of every master', async () => {
   const change = ['config', 'set', 'apiNames=new.example', `network.virtualAddress=${virtual}`];
   expect((await attempt('m2', ...change)).stderr).toContain('192.168.50.100 would stop working. Add --force');
   expect(await serves('old.example', masters.m3)).toBe(true);
@@ -51,7 +51,7 @@ test('API names and the virtual address change on every master, and the certific
   expect(await run('m1', 'token', 'create')).toContain(`join ${virtual} `);
 }, 600_000);
 
-test('a new load balancer pool is used at once, also by a Service that was waiting for an address', async () => {
+test('a Service that is waiting for an address gets one from a new load balancer pool, which only an administrator can add', async () => {
   const service = { apiVersion: 'v1', kind: 'Service', metadata: { name: 'web' } };
   const spec = { type: 'LoadBalancer', ports: [{ port: 80 }], loadBalancerIP: '192.168.50.201' };
   await machines.get('m1').writeFile('/root/web.json', JSON.stringify({ ...service, spec }));
@@ -71,7 +71,7 @@ test('a change of backup.to is refused if one master cannot use the destination'
   await machines.get('m3').must('rm', backups);
 }, 600_000);
 
-test('a master that was down applies a change when it returns, and the leader uses the new destination', async () => {
+test('a master that was down applies a change of backup.to when it returns, and scheduled backups use the new destination', async () => {
   await machines.get('m3').powerOff();
   await waitFor('a leader', async () => (await attempt('m1', 'config', 'get')).code === 0);
   expect(await run('m1', 'config', 'set', `backup.to=${backups}`, 'backup.keep=30')).toMatch(/m3 +no answer/);

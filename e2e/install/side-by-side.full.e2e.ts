@@ -62,7 +62,7 @@ test('hollow nodes run pods alongside real nodes', async () => {
   expect(new Set(pods.map((pod) => pod.spec?.nodeName)).size).toBeGreaterThan(15);
 });
 
-test('taking one cluster down does not affect the other', async () => {
+test('taking one cluster down leaves the API and the containers of the other running', async () => {
   await first.kubectl('apply -f -', deployment(2));
   await first.kubectl('rollout status deployment/many --timeout=60s');
   const before = (await first.json<{ items: Pod[] }>('get pods')).items.map(

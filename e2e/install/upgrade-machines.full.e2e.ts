@@ -43,7 +43,7 @@ const run = (machine: string, ...args: string[]) => machines.get(machine).must('
 const install = (file: string) =>
   Promise.all(machines.machines.map((machine) => machine.must('dpkg', '--force-unsafe-io', '-i', file)));
 
-test('upgrades one machine at a time, stops at a master that fails to restart, and continues once it is fixed', async () => {
+test('the upgrade stops at a master that fails to restart, and upgrades the remaining members once that master is fixed', async () => {
   const output = await run('m1', 'init');
   const join = (machine: string, role: string) =>
     run(machine, ...new RegExp(`trimast (join \\S+ --token ${role}\\.\\S+)`).exec(output)![1]!.split(' '));

@@ -129,7 +129,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
     old?.remove();
   });
 
-  test('while one master is old, no kind or field that it does not know is stored', async () => {
+  test('while one master runs the old release, no kind or field that it does not know is stored', async () => {
     // Upgrades the leader second, so that the new version's controllers run while one master is still old.
     const [first, last, leader] = masters as [Member, Member, Member];
     await cluster.must('restart', first.name);
@@ -158,7 +158,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
     });
   }, 400_000);
 
-  test('after the upgrade, the new kinds work, every object is intact, and nothing was rolled out or restarted', async () => {
+  test('after the upgrade, the new kinds work, existing objects are intact, and no workload was rolled out or restarted', async () => {
     await cluster.must('upgrade');
     const client = clientOf(masters[0]!);
     await client.create(taintRules, taintRule);

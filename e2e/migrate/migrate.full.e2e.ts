@@ -160,7 +160,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 }, stepMs);
 
-test('a volume under a running writer is refused, with the command that stops the writer', async () => {
+test('migration of a volume that a running pod writes to is refused, and the command that stops the pod is printed', async () => {
   const { code, stdout, stderr } = await target.trimast(...migrate, '--yes');
   expect(code, stdout + stderr).toBe(1);
   expect(stdout).toContain('kubectl scale -n shop statefulset/db --replicas=0');
@@ -199,7 +199,7 @@ test(
 );
 
 test(
-  'a kind that the target lacks is reported once, and all other objects are copied',
+  'a kind that the target lacks is reported once, and the application still becomes ready in the target',
   async () => {
     // Changes the source volume `outgrown` after the migration has verified it.
     writeFileSync(join(folder, 'outgrown/late'), 'late');
@@ -231,7 +231,7 @@ test(
   stepMs,
 );
 
-test('objects keep their status, owners, field managers and ports', async () => {
+test('copied objects keep their status, owner references, field managers and node ports', async () => {
   const widget = await get(target, 'widget blue');
   expect(widget).toMatchObject({ spec: { size: 3 }, status: { made: true } });
   expect((await get(target, 'configmap of-blue')).metadata?.ownerReferences).toMatchObject([
@@ -258,7 +258,7 @@ test(
 );
 
 test(
-  'helm upgrade and rollback work, and the Job does not run again',
+  'helm upgrade and rollback work in the target, and a completed Job does not run again',
   async () => {
     await helm(target, 'upgrade', 'shop', chart, '--set', 'greeting=third', '--wait');
     expect(await bash(target, 'files', 'echo $GREETING')).toBe('third\n');
@@ -353,7 +353,7 @@ test(
 );
 
 test(
-  'after a rehearsal, the real run copies the new data, and asks before it deletes data written in the target',
+  'after a rehearsal, the real run copies the new data, and needs --overwrite-volume to replace data written in the target',
   async () => {
     const path = await addClaim('rehearsal', 'local-path');
     const command = [...migrate, '--yes', '-n', 'rehearsal'];

@@ -112,7 +112,7 @@ async function suffer(fault: Fault, cutMs: number) {
 }
 
 test.runIf(longRun === 0).each(Object.keys(faults) as Fault[])(
-  'a node that is cut off releases its load balancer addresses to another node; cut off from: %s',
+  'a node that is cut off releases its load balancer addresses to another node (fault: %s)',
   async (fault) => {
     const { bothMs, noneMs } = await suffer(fault, 500);
     console.log(`cut off from ${fault}: two answers for ${bothMs} ms, none for ${noneMs} ms`);

@@ -142,7 +142,7 @@ afterAll(async () => {
 });
 
 test.runIf(isThere)(
-  'the router has a route to every node for the Cluster policy, and only to nodes with endpoints for Local',
+  'the router has a route to every node for externalTrafficPolicy Cluster, and only to nodes with endpoints for Local',
   async () => {
     for (const [name, count] of [
       ['front', 2],
@@ -157,7 +157,7 @@ test.runIf(isThere)(
 );
 
 test.runIf(isThere)(
-  'cordoning a node, or labeling it as excluded from load balancers, withdraws its routes',
+  'cordoning a node withdraws its routes for externalTrafficPolicy Cluster, and the exclusion label also those for Local',
   async () => {
     const [[front], [near]] = [await addressesOf('front'), await addressesOf('near')];
     const expectWays = (...counts: number[]) =>

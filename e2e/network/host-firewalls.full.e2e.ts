@@ -63,7 +63,7 @@ describe.skipIf(!existsSync(root) && !existsSync('/usr/sbin/debootstrap'))('host
     await trimast('firewalld', ...workerLine());
   });
 
-  test('join refuses a machine with a network in the pod range', async () => {
+  test('join refuses a machine whose network overlaps the pod range', async () => {
     await sh('docker', 'ip address add 10.128.0.5/20 dev eth0');
     expect((await attempt('docker', ...workerLine())).stderr).toContain(
       'pod range 10.128.0.0/16 overlaps 10.128.0.5/20',
@@ -102,7 +102,7 @@ describe.skipIf(!existsSync(root) && !existsSync('/usr/sbin/debootstrap'))('host
     await expect.poll(() => trimast('docker', 'doctor'), slowly).toMatch(/only this worker[\s\S]*accepted by iptables/);
   });
 
-  test("Trimast's rules are restored after a firewall reload and after a flush", async () => {
+  test("pods are reachable again after a firewall reload and after a flush of the firewall's rules", async () => {
     await sh('ufw', 'ufw default reject routed; ufw default reject incoming; ufw reload');
     await sh('firewalld', 'rm /etc/firewalld/policies/*; firewall-cmd --reload');
     await sh('docker', 'iptables-legacy -F; iptables-legacy -X');

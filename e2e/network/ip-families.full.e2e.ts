@@ -137,7 +137,7 @@ describe('IPv6 only, with a virtual address for the masters', () => {
     expect(report).toMatch(/ok +every fault healed: [1-9]/);
   });
 
-  test('kubectl reaches the next leader at the same address', async () => {
+  test('after the leader is killed, kubectl reaches the next leader at the same address', async () => {
     const { virtualAddress } = JSON.parse(readFileSync(join(cluster.dir, 'cluster.json'), 'utf8')).network;
     expect(readFileSync(cluster.kubeconfig, 'utf8')).toContain(`server: https://[${virtualAddress}]:6443`);
     const { name } = await cluster.leader();
@@ -148,7 +148,7 @@ describe('IPv6 only, with a virtual address for the masters', () => {
     expect((await cluster.leader()).name).not.toBe(name);
   });
 
-  test("up rejects an IP family that is invalid or differs from the cluster's", async () => {
+  test('"trimast up" rejects an IP family that is invalid or differs from the cluster\'s', async () => {
     const other = await cluster.trimast('up', '--ip-family', 'dual');
     expect(other).toMatchObject({ code: 2, stderr: expect.stringContaining('--ip-family dual: the cluster in') });
     const wrong = await cluster.trimast('up', '--ip-family', 'ipv5');

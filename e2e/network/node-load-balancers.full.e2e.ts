@@ -131,7 +131,7 @@ test('a Service does not take over a port that is in use, and each conflict caus
   });
 }, 600_000);
 
-test('trimast config disables and enables node load balancers, and its BGP peers reach the agents', async () => {
+test('"trimast config" disables and enables node load balancers, and configured BGP peers reach the agents', async () => {
   await run('m1', 'config', 'set', 'network.nodeLoadBalancers=false', '--force');
   await listed('web', []);
   await waitFor('the port to close', async () => (await ask(addresses.m2, 8000)) === '');
@@ -175,7 +175,7 @@ test('a connection to the virtual address stays open when the address moves', as
   expect(await response).toContain('pod@m');
 }, 600_000);
 
-test('the virtual address answers again after its holder loses power', async () => {
+test('Services answer at the virtual address again after the machine that holds it loses power', async () => {
   const holder = await holderOtherThan();
   await machines.get(holder).powerOff();
   const beganMs = performance.now();

@@ -25,7 +25,7 @@ const ask = async (from: string, address: string) =>
 beforeAll(() => cluster.up('--masters', '1', '--workers', '2'), timeout);
 afterAll(() => cluster.destroy());
 
-test('a node without a pod range gets an event with advice, and gets a range once the cluster has another one', {
+test('when the pod range is exhausted, a node gets an event with advice, and gets a podCIDR once a range is added', {
   timeout,
 }, async () => {
   await cluster.must('kill', 'worker-2');

@@ -270,7 +270,7 @@ test('no request fails while an agent and the leader are killed and restarted', 
   expect(failures).toEqual([]);
 });
 
-test('deleted rules are restored', async () => {
+test("a node's Service rules are restored after they are deleted", async () => {
   await onNode('worker-2', 'nft', 'delete', 'table', 'ip', 'trimast-services');
   const url = await nodeUrl('web', 'worker-2');
   await waitFor('the rules to be back', async () => (await ask(url)) !== '');
@@ -291,7 +291,7 @@ test('the kernel has rejected no rule update', () => {
   }
 });
 
-test('after a worker dies, only the first new connections fail and its load balancer address moves', async () => {
+test('after a worker dies, its load balancer address moves, and new connections soon avoid its pods', async () => {
   const address = await waitFor(
     'an address of the load balancer',
     async () => (await get('balanced')).status?.loadBalancer?.ingress?.[0]?.ip,

@@ -31,7 +31,7 @@ async function serve(namespace: string): Promise<void> {
 beforeAll(() => cluster.up('--masters', '1', '--workers', '1'), 600_000);
 afterAll(() => cluster.destroy(), 180_000);
 
-test("a team's pod starts and its Service responds, even if another team has applied oversized policies and invalid Services", async () => {
+test('a pod starts and its Service responds, although another namespace has oversized policies and invalid Services', async () => {
   for (const name of ['a', 'b']) await cluster.kubectl(`create namespace ${name}`);
   await serve('a');
   const many = <T>(length: number, make: (index: number) => T) => Array.from({ length }, (_, index) => make(index));

@@ -201,14 +201,14 @@ test('doctor and net check find the tunnels working', async () => {
   await cluster.must('net', 'check');
 });
 
-test("a node cannot replace another node's key", async () => {
+test("a node cannot replace another node's WireGuard key", async () => {
   const patch = JSON.stringify({ metadata: { annotations: { [keyAnnotation]: await keyOf('worker-1') } } });
   const asNode = ['--as=system:node:worker-1', '--as-group=system:nodes'];
   const { stderr } = await cluster.tryKubectl([...asNode, 'patch', 'node', 'worker-2', '--type=merge', '-p', patch]);
   expect(stderr).toContain('Forbidden');
 });
 
-test('traffic and DNS continue while an agent is down, and its restart keeps the device and the connection', async () => {
+test('traffic and DNS continue while an agent is down, and its restart keeps the WireGuard device and an open connection', async () => {
   const before = [
     await keyOf('worker-1'),
     await inside('worker-1', 'ip', '-o', 'link', 'show', (await deviceOf('worker-1'))!),
@@ -295,7 +295,7 @@ test("with encryption turned off, every path carries the test's marker strings i
   expect(await deviceOf('worker-1')).toBeUndefined();
 });
 
-test('enabling encryption in a running cluster covers open connections and pods with the full MTU', async () => {
+test('enabling encryption in a running cluster keeps connections open, and works for pods that still have an MTU of 1500', async () => {
   const older = [pod('old-client', 'worker-1', 'exec sleep 3600'), pod('old-web', 'worker-2', serve(8080))];
   await cluster.kubectl('apply -f -', JSON.stringify({ apiVersion: 'v1', kind: 'List', items: older }));
   await cluster.kubectl('wait --for=condition=Ready pod --all --timeout=90s');

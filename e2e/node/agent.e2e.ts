@@ -35,7 +35,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('an in-place resize changes the cgroup limits and keeps the container', async () => {
+test('an in-place resize changes the CPU quota of the cgroup and keeps the container', async () => {
   const resources = (cpu: string) =>
     `resources: { requests: { cpu: ${cpu}, memory: 20Mi }, limits: { cpu: ${cpu}, memory: 20Mi } }`;
   await cluster.kubectl('apply -f -', pod('sized', `command: [sleep, infinity], ${resources('100m')}`));
@@ -72,7 +72,7 @@ test("a container's log has a symlink for log collectors until its pod is delete
   await expect.poll(links).toEqual([]);
 });
 
-test('exec accepts a very long command', async () => {
+test('exec accepts an argument of 40,000 characters', async () => {
   const word = 'a'.repeat(40_000);
   expect(await cluster.kubectl(`exec sized -- echo ${word}`)).toBe(`${word}\n`);
 });
@@ -103,7 +103,7 @@ test('exec can request only standard error', async () => {
   expect(String(stderr.read())).toBe('warned\n');
 });
 
-test('a mounted Secret is in no file on the disks of masters or workers, and other users cannot list their directories', async () => {
+test('a mounted Secret is not on disk in plain text, other users cannot list the data directories, and key rotation re-encrypts it', async () => {
   const text = 'correct-horse-battery-staple';
   await cluster.kubectl(`create secret generic login --from-literal=password=${text}`);
   const volume = '  volumes: [{ name: s, secret: { secretName: login } }]';

@@ -66,7 +66,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('an image pushed with skopeo runs without a pull secret in its namespace, and in no other namespace', async () => {
+test('an image pushed with skopeo runs in its own namespace without a pull secret, and is refused in another namespace', async () => {
   const image = `${host}/team/busybox:1`;
   const to = ['--insecure-policy', '--dest-cert-dir', folder, '--dest-creds', login()];
   await skopeo('copy', ...to, `oci-archive:${cluster.busyboxArchive}`, `docker://${image}`);
@@ -79,7 +79,7 @@ test('an image pushed with skopeo runs without a pull secret in its namespace, a
   await cluster.kubectl('delete pod stranger');
 });
 
-test('docker pushes and pulls', async () => {
+test('Docker pushes an image to the built-in registry and pulls it', async () => {
   docker = await startOwnEngine();
   const certificates = join(dockerCertificates, host);
   mkdirSync(certificates, { recursive: true });

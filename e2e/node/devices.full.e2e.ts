@@ -166,7 +166,7 @@ describe.skipIf(drivers === undefined || containerd === undefined)('devices', ()
     expect(await envOf('h')).toContain('claim_third_device=true');
   });
 
-  test('an extended resource that is patched onto the Node stays, and needs no plugin', async () => {
+  test('an extended resource that is patched onto the Node becomes allocatable, and pods use it without a plugin', async () => {
     const patch = JSON.stringify({ status: { capacity: { 'example.com/dongle': '3' } } });
     await cluster.kubectl(`patch node worker-1 --subresource=status --type=merge -p ${patch}`);
     await allocatable('example.com/dongle', '3');

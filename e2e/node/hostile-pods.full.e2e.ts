@@ -112,7 +112,7 @@ test('a volume rejects writes beyond its size limit', async () => {
   expect(await cluster.kubectl('logs full')).toContain('refused');
 });
 
-test('a user name that the image lacks gives a clear error, and a numeric user is accepted', async () => {
+test('an image whose user name does not exist gets an error, and an image with a numeric user runs', async () => {
   expect((await waits('nobody')).message).toMatch(/user/);
   expect((await waits('perhaps-root')).message).toContain('non-numeric user (stranger)');
   await ended('number');
@@ -123,7 +123,7 @@ test("a fork bomb stops at the pod's PID limit, with an event", async () => {
   await waitFor('the event', async () => (await events('bomb')).includes('and its limit is 100'), limitMs);
 });
 
-test('a flood of output is rotated and stays readable', async () => {
+test('the log of a container that floods its output is rotated and stays readable', async () => {
   const { uid } = (await get('flood')).metadata!;
   const logs = join(cluster.dir, `data/worker-1/pod-logs/default_flood_${uid}/main`);
   const rotated = () => readdirSync(logs).filter((name) => name.startsWith('0.log.') && !name.endsWith('.tmp'));
@@ -133,7 +133,7 @@ test('a flood of output is rotated and stays readable', async () => {
   expect(await cluster.kubectl('logs flood --tail=1')).toMatch(/^x+\n?$/);
 });
 
-test('the node stays healthy and starts other pods', async () => {
+test('the node stays healthy and starts other pods despite the abusive pods', async () => {
   const node = await cluster.json<Node>('get node worker-1');
   const conditions = node.status!.conditions!.map(({ type, status }) => `${type}=${status}`);
   expect(conditions.sort()).toEqual(['DiskPressure=False', 'MemoryPressure=False', 'PIDPressure=False', 'Ready=True']);

@@ -119,7 +119,7 @@ test('a corrupt layer is detected and fetched from another node', async () => {
   expect(readFileSync(join(cluster.dir, 'logs/worker-1.log'), 'utf8')).toContain('is damaged');
 });
 
-test('image prefetch pulls an image, and image where and image list show it', async () => {
+test('"image prefetch" pulls an image onto the chosen node, and "image where" and "image list" show the image', async () => {
   const image = `${repository}:2`;
   await cluster.must('image', 'prefetch', image, '--nodes', 'worker-1');
   await waitFor('the node to tell', async () => {
@@ -148,7 +148,7 @@ test('when the source node is killed during a transfer, the others fetch the res
   await cluster.must('up');
 });
 
-test('when a registry is cached, it receives each request only once, even if all nodes pull the image at the same time', async () => {
+test('a cached registry receives each request only once, even if all nodes pull the image at the same time', async () => {
   const registry = repository.slice(0, repository.indexOf('/'));
   const spec = { caches: [{ registry, server: `http://${registry}` }] };
   await cluster.kubectl(`patch imageregistry cluster --type merge -p ${JSON.stringify({ spec })}`);

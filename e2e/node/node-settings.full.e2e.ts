@@ -100,7 +100,7 @@ test('a pod-level limit is resized in place', async () => {
   await cluster.kubectl('delete pod whole');
 });
 
-test('a Guaranteed pod keeps an exclusive CPU across an agent restart, until the pod or the policy is removed', async () => {
+test('a Guaranteed pod keeps an exclusive CPU across an agent restart, until the pod is deleted or the static CPU policy is disabled', async () => {
   const guaranteed = { containers: [container('app', { resources: { limits: { cpu: '1', memory: '32Mi' } } })] };
   // On a host without SELinux, `seLinuxOptions` has no effect, as with kubelet.
   await run('shared', { securityContext: { seLinuxOptions: { level: 's0:c1,c2' } }, containers: [container('app')] });

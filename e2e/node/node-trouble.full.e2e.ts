@@ -92,7 +92,7 @@ async function expectEviction(greedy: object, name: string, short: { type: strin
   expect((await get('within')).status).toMatchObject({ phase: 'Running', containerStatuses: [{ restartCount: 0 }] });
 }
 
-describe('a node in trouble', () => {
+describe('a node under resource pressure or with faults', () => {
   beforeAll(async () => {
     mkdirSync(data, { recursive: true });
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=400m', 'tmpfs', data]);
@@ -181,7 +181,7 @@ describe('a node in trouble', () => {
     expect(await cluster.kubectl('logs within')).toBe('blue\n');
   });
 
-  test('on a read-only disk, running pods continue and new pods wait with the reason', async () => {
+  test('on a read-only disk, running pods continue, and a new pod waits and reports the reason', async () => {
     // Uses a second mount on top, because the first one has open log files and cannot become read-only.
     execFileSync('mount', ['--bind', data, data]);
     try {

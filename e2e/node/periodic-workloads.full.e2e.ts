@@ -18,7 +18,7 @@ test('a CronJob creates Jobs on schedule and on manual request', async () => {
   await kubectl('delete cronjob tick --timeout=60s');
 });
 
-test('an autoscaler adds pods while they are busy', async () => {
+test('a HorizontalPodAutoscaler adds replicas when CPU usage exceeds its target', async () => {
   const deployment = JSON.parse(workload('Deployment', 'busy', { replicas: 1 }));
   Object.assign(deployment.spec.template.spec.containers[0], {
     command: ['sh', '-c', 'while :; do :; done'],

@@ -92,7 +92,7 @@ test('after an agent restart, the container and certificate are kept and trust b
   expect(await requestsOf('web')).toHaveLength(1);
 });
 
-test('key and certificate rotate in the running container', { timeout: 480_000 }, async () => {
+test('the key and certificate are rotated without restarting the container', { timeout: 480_000 }, async () => {
   const [before, key] = [await container('web'), await read('key')];
   const [first] = await requestsOf('web');
   const watch = cluster.spawnKubectl(['get', 'podcertificaterequests', '--watch', '--field-selector=spec.podName=web']);

@@ -98,7 +98,7 @@ const blobs = () => join(cluster.dir, 'data/worker-1/registry/blobs');
 const manifestCopies = () => pathsBelow(blobs()).filter((name) => name.endsWith('.manifest')).length;
 const check = async () => JSON.parse((await cluster.trimast('image', 'check', '-o', 'json')).stdout) as RegistryReport;
 
-test('an image pushed after a backup survives the restore, is adopted, and is pulled by the virtual address', async () => {
+test('an image pushed after a backup is recovered with "image adopt" after the restore, and is pulled through the virtual address', async () => {
   await push('before', 'default/before:1');
   const backups = mkdtempSync(join(folder, 'backups-'));
   await cluster.must('backup', 'create', '--to', backups);
@@ -121,7 +121,7 @@ test('an image pushed after a backup survives the restore, is adopted, and is pu
   await startPod('adopted', `${host}/default/after:1`);
 }, 600_000);
 
-test('prune deletes an overwritten image, but not the one that a pod runs', async () => {
+test('prune deletes an image whose tag was overwritten, unless a pod uses that image', async () => {
   const unused = await push('unused', 'default/after:1');
   await push('current', 'default/after:1');
   const planned = await cluster.must('image', 'prune', '--older-than', '0s', '--dry-run');
@@ -138,7 +138,7 @@ test('prune deletes an overwritten image, but not the one that a pod runs', asyn
   ).rejects.toThrow();
 }, 300_000);
 
-test('missing blobs are reported while their directory is gone, and an image can be pulled again when it returns', async () => {
+test('missing blobs are reported while their directory is gone, and an image can be pulled again when the directory returns', async () => {
   renameSync(join(blobs(), 'sha256'), join(folder, 'away'));
   await expect(pull('default/before:1')).rejects.toThrow();
   expect((await cluster.trimast('image', 'check')).code).toBe(1);

@@ -102,7 +102,7 @@ test('an image that only the registry has is pulled and runs', async () => {
   expect(await cluster.kubectl('logs pulled')).toBe('pulled\n');
 });
 
-test('a private image needs a pull secret, which may be created late or come from the service account', async () => {
+test('a private image needs a pull secret, which may be created after the pod or come from the service account', async () => {
   const image = `${privateAddress}/demo/busybox:1`;
   copyBusybox(image, '--dest-creds=robot:sesame');
   const imagePullSecrets = [{ name: 'login' }];
@@ -149,7 +149,7 @@ test('a pod with a nonexistent image waits in ErrImagePull or ImagePullBackOff, 
   );
 });
 
-test('image load puts an archive onto every worker', async () => {
+test('a pod runs an image that "image load" imported from an archive', async () => {
   const archive = join(folder, 'loaded.tar');
   execFileSync('skopeo', [
     'copy',
@@ -165,7 +165,7 @@ test('image load puts an archive onto every worker', async () => {
   );
 });
 
-test('image load rejects a file that is not an archive, and names it', async () => {
+test('"image load" rejects a file that is not an archive, and names the file', async () => {
   const file = join(folder, 'no-archive.tar');
   writeFileSync(file, 'hello');
   const output = await cluster.trimast('image', 'load', file);

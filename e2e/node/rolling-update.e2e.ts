@@ -98,7 +98,7 @@ async function lowestReadyDuring(change: () => Promise<void>): Promise<{ lowest:
   return { lowest, answers };
 }
 
-test('a rolling update keeps the desired number of pods ready, and every ready pod responds', async () => {
+test('a rolling update keeps the desired number of pods ready, and all requests to ready pods succeed', async () => {
   const { lowest, answers } = await lowestReadyDuring(async () => {
     await cluster.kubectl('apply -f -', deployment('two'));
     await cluster.kubectl('rollout status deployment/web --timeout=120s');

@@ -55,7 +55,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('a static pod runs, and the API shows it as a mirror that the node owns', async () => {
+test('a static pod runs, and the API shows a mirror pod that the Node owns', async () => {
   mkdirSync(folder(), { recursive: true });
   write('one');
   const pod = (await until('the mirror is ready', () => true))!;
@@ -84,7 +84,7 @@ test('a deleted mirror pod is recreated while the container keeps running', asyn
   expect(containerOf(last)).toBe(containerOf(before));
 });
 
-test('a changed file replaces the pod, even without masters, and an invalid file changes nothing', async () => {
+test('a changed manifest file replaces the pod, even without masters, and an invalid file leaves the pod running', async () => {
   write('two');
   await waitFor('the changed pod', async () => (await cluster.kubectl(`logs ${name}`).catch(() => '')) === 'two\n');
   writeFileSync(file(), 'kind: Nonsense');
@@ -112,7 +112,7 @@ test('an agent with an open exec stops promptly, and the command is terminated',
   await waitFor('the command is gone', async () => !(await processes()).includes('sleep 1234'));
 });
 
-test('removing the file stops the pod and cleans up', async () => {
+test("removing the manifest file removes the mirror pod and the pod's directory", async () => {
   rmSync(file());
   await waitFor('the mirror is gone', async () => (await pods()).length === 0);
   await waitFor('its folder is gone', async () => readdirSync(join(cluster.dir, 'data/worker-1/pods')).length === 0);

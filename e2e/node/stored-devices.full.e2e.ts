@@ -74,13 +74,13 @@ describe.skipIf(!hasRelease(released))(`volumeDevices after an upgrade from ${re
     }
   });
 
-  test('a stored pod with a directory as its device gets an event that says why it is unusable, and a new such pod is rejected', async () => {
+  test('a stored pod that uses an emptyDir as a device gets an event with the reason, and a new pod with that spec is rejected', async () => {
     const events = () => cluster.kubectl('get events --field-selector involvedObject.name=stored');
     await expect.poll(events, patience).toContain('cannot use volume "data" as a device');
     await expect(apply(podWith('new', { emptyDir: {} }))).rejects.toThrow('volumeDevices[0].name: Invalid value');
   });
 
-  test('stored objects can be labeled, scaled and deleted', async () => {
+  test('a stored pod and Deployment that use an emptyDir as a device can still be labeled and deleted, and the Deployment scaled', async () => {
     await cluster.kubectl('label pod/stored deployment/stored seen=yes');
     await cluster.kubectl('scale deployment/stored --replicas=0');
     await expect.poll(() => cluster.kubectl('get pods -l app=stored -o name'), patience).toBe('');

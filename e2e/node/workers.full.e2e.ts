@@ -82,7 +82,7 @@ test('after SIGKILL of an agent and "trimast up", the agent adopts its pods with
   expect(containers(await pods())).toEqual(before);
 });
 
-test('pods of a worker partitioned beyond the grace period are replaced, and the old ones stop when it returns', async () => {
+test('pods of a worker that is partitioned beyond the grace period are replaced, and the old pods stop when the worker returns', async () => {
   const member = (await cluster.status()).members.find((item) => item.name === 'worker-1')!;
   const nft = (rules: string) =>
     execFileSync('nsenter', [`--net=/proc/${member.pid}/ns/net`, 'nft', '-f', '-'], { input: rules });

@@ -29,7 +29,7 @@ test.each([
   expect(await kubectl(`rollout history ${name}`)).toMatch(/\n2 .*\n3 .*\n4 /);
 });
 
-test('a drain leaves DaemonSet pods and moves all others', async () => {
+test('a drain leaves only the DaemonSet pod on the node, and the StatefulSet becomes ready again', async () => {
   const node = (await kubectl('get pod db-0 -o jsonpath={.spec.nodeName}')).trim();
   await kubectl(`drain ${node} --ignore-daemonsets --delete-emptydir-data --timeout=120s`);
   expect(await kubectl(`get pods --field-selector spec.nodeName=${node} -o name`)).toMatch(/^pod\/agent-\w+\s*$/);

@@ -73,7 +73,7 @@ spec:
   routes: [{match: 'Host(\`traefik.test\`)', middlewares: [{name: strip}], services: [{name: web, port: 80}]}]
 `;
 
-test('ingress reports an image pull failure, serves three kinds of route, and keeps the routes when disabled', async () => {
+test('ingress reports an image pull failure, serves an Ingress, an HTTPRoute and an IngressRoute, and keeps route objects when disabled', async () => {
   const image = '127.0.0.1:1/traefik:v3';
   const refused = await cluster.trimast('addon', 'enable', 'ingress', '--set', `image=${image}`);
   expect(refused.stderr).toContain(`cannot pull ${image}`);
@@ -151,7 +151,7 @@ spec:
     - {match: 'Host(\`pages.test\`)', middlewares: [{name: pages}], services: [{name: up, port: 8080}]}
 `;
 
-test('ingress delivers a request whole and at most once, or fails visibly', async () => {
+test('ingress delivers a POST whole and at most once, or returns a 5xx status', async () => {
   await cluster.must('addon', 'enable', 'ingress');
   await cluster.kubectl('apply -f -', fragileSite);
   await cluster.kubectl('wait --for=condition=Ready pod/up pod/down --timeout=180s');
@@ -177,7 +177,7 @@ test('ingress delivers a request whole and at most once, or fails visibly', asyn
   expect(await cluster.kubectl('exec up -- cat /tmp/calls')).toBe('call\n');
 }, 900_000);
 
-test('a HelmChart is installed, survives a broken upgrade, and keeps its volumes when it is uninstalled', async () => {
+test('a HelmChart is installed, survives a failed upgrade, and keeps its claims when it is uninstalled', async () => {
   write('chart/Chart.yaml', 'apiVersion: v2\nname: shop\nversion: 1.0.0\n');
   write(
     'chart/templates/all.yaml',

@@ -81,7 +81,7 @@ afterAll(async () => {
   rmSync(work, { recursive: true, force: true });
 }, 180_000);
 
-test('the team cannot change a revision, and the release upgrades and uninstalls with its hooks', async () => {
+test('a user with the edit role cannot change a revision, and the release upgrades and uninstalls with its hooks', async () => {
   await applyChart('shop', 'small');
   await expect.poll(() => ready('shop', 'status'), slowly).toBe('True');
   const refusal = /needs cluster-admin/;
@@ -102,7 +102,7 @@ test('the team cannot change a revision, and the release upgrades and uninstalls
   expect(await cluster.kubectl('get validatingadmissionpolicies -o name')).not.toMatch(/helm-release/);
 }, 600_000);
 
-test('a revision that the team edited before the chart existed starts no Job', async () => {
+test('a release is not upgraded if a revision from before its HelmChart lists an object that it does not own', async () => {
   await helm('install', 'early', archive('1.0.0'), '--set', 'size=small');
   await cluster.kubectl('-n a --as team replace -f -', await edited('early'));
   await applyChart('early', 'big');

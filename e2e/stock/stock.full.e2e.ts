@@ -55,7 +55,7 @@ test.skipIf(!found)(`a Service is reachable by name, and pod logs are readable${
   expect(await cluster.kubectl(`logs ${names[0]}`)).toContain('8080');
 });
 
-test.skipIf(!found)(`no component logged a denied or unsupported request${why}`, () => {
+test.skipIf(!found)(`no component logged a panic, or a denied or unsupported request${why}`, () => {
   const refused = stock.complaints(/forbidden|could not find the requested resource|no kind .* is registered|panic/i);
   // Ignores denials of `system:anonymous`, because a kubelet is anonymous until it has its first certificate.
   expect(refused.filter((line) => !line.includes('system:anonymous'))).toEqual([]);

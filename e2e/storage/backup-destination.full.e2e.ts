@@ -101,7 +101,7 @@ afterAll(async () => {
 });
 
 test(
-  '"volume backup enable" with S3 keys from the environment keeps the cluster\'s endpoint and CA, and warns that nodes get the keys',
+  '"volume backup enable" works with S3 keys from the environment and the cluster\'s endpoint and CA, and warns that the keys reach the state backups',
   async () => {
     const machine = machines.get('m1');
     await machine.writeFile('/root/ca.crt', readFileSync(join(folder, 's3/ca.crt'), 'utf8'));
@@ -130,7 +130,7 @@ test(
 );
 
 test(
-  'wrong keys and a wrong password do not replace working ones',
+  'wrong S3 keys or a wrong repository password do not replace the working settings',
   async () => {
     const wrong = await production.run('volume backup enable --s3-credentials /root/wrong');
     expect(wrong).toEqual({ code: 1, text: expect.stringContaining('nothing was changed') });

@@ -55,7 +55,7 @@ const loopDevices = () =>
 beforeAll(() => cluster.up('--masters', '1', '--workers', '2'));
 afterAll(() => cluster.destroy());
 
-test("the scheduler takes each node's free storage into account", async () => {
+test('a pod whose claim exceeds the free storage of every node gets an event from the scheduler', async () => {
   const known = async () =>
     (await cluster.json<{ items: CSIStorageCapacity[] }>('get csistoragecapacities -n kube-system')).items;
   await waitFor('the room of both nodes', async () => (await known()).length === 2, 120_000);

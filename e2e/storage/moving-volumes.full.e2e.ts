@@ -232,7 +232,7 @@ afterAll(async () => {
 });
 
 test.skipIf(!postgres)(
-  `a database moves with its volume, ${moves} times${postgres ? '' : ' (skipped: no PostgreSQL server)'}`,
+  `a database moves to another node with its volume and all committed rows when its node fails, ${moves} times${postgres ? '' : ' (skipped: no PostgreSQL server)'}`,
   async () => {
     await waitFor('the database', async () => isReady(await pod()), 120_000);
     const host = (await cluster.kubectl('get service db -o jsonpath={.spec.clusterIP}')).trim();

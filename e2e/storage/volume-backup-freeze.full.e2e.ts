@@ -88,7 +88,7 @@ test.each(['restarted', 'killed', 'killed with its children', 'killed with its g
   400_000,
 );
 
-test('a hook that times out is killed with its pipeline before the post hook runs', async () => {
+test('a pre hook that times out is killed with all processes of its shell pipeline before the post hook runs', async () => {
   await app.sh('touch /tmp/hang; echo stale >/tmp/seen-by-post');
   const { stdout, stderr } = await cluster.trimast('volume', 'backup', 'create');
   expect(stdout + stderr).toContain('did not end within 15 s');

@@ -132,7 +132,7 @@ test.each([
   { step: 'freeze', when: 'while the volume is frozen for its copy', unrecorded: 0 },
   { step: 'upload', when: 'before the completion record', unrecorded: 1 },
 ])(
-  'a power cut $when loses no write, and only complete backups are listed',
+  'a power cut $when loses no acknowledged write, and only complete backups are listed',
   async ({ step, unrecorded }) => {
     const before = await listed();
     await machine.must('touch', `${notes}/hold-${step}`);

@@ -145,7 +145,7 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}, agents firs
     expect(await status()).toMatch(/1 of 1 claims have a backup.*until the masters are upgraded/s);
   });
 
-  test('the old command restores backups of both versions', async () => {
+  test("the old release's CLI restores backups taken by the old and by the new agent", async () => {
     await expectRestored(runOld, taken[0]!, '--snapshot', taken[0]!.id);
     await expectRestored(runOld, taken[2]!);
   });

@@ -58,7 +58,7 @@ afterAll(() => cluster.destroy());
 
 const readDevice = () => device.sh('dd if=/data bs=4 skip=5242880 count=1');
 
-test('volumes move without any backup settings, and the source is deleted', async () => {
+test('volumes move to another node without any backup settings, and the source volumes are deleted', async () => {
   const [before, deviceBefore] = [await files.volume(), await device.volume()];
   const uid = () => cluster.kubectl(`get pvc ${files.claim} -n shop -o jsonpath={.metadata.uid}`);
   const claimUid = await uid();
@@ -113,7 +113,7 @@ test('hooks run before and after the snapshot, and a failure shows in status and
   expect(await cluster.kubectl('get --raw /metrics')).toContain(`${failed} 0`);
 }, 300_000);
 
-test('old backups expire, and an unmounted directory is not written to', async () => {
+test('old backups expire, and a backup fails if the destination directory is missing, without recreating it', async () => {
   for (const _ of [1, 2]) await backup('create', '-n', 'shop');
   const listed = async () => JSON.parse(await backup('list', '-n', 'shop', '-o', 'json')).length;
   await waitFor('the oldest to expire', async () => (await listed()) === 2);
@@ -144,7 +144,7 @@ test('after the prune interval, the data of expired backups is pruned and the re
   expect(await restic('check --read-data')).toContain('no errors were found');
 }, 400_000);
 
-test('a restore never overwrites, and brings back a deleted namespace and a block volume', async () => {
+test('a restore refuses to overwrite an existing claim, and brings back a deleted namespace and a block volume', async () => {
   expect(await refusal('backup', 'restore', files.claim, '-n', 'shop')).toContain('never overwritten');
   await cluster.kubectl(`delete namespace/shop pvc/${device.claim}`);
   await backup('restore', '--all', '-n', 'shop');
@@ -156,7 +156,7 @@ test('a restore never overwrites, and brings back a deleted namespace and a bloc
   expect(await readDevice()).toBe('raw\n');
 }, 400_000);
 
-test('with restic 0.14, data that it cannot preserve is refused; otherwise the data is restored intact', async () => {
+test('a non-UTF-8 symlink target and a sparse file are restored; restic 0.14 refuses the link and needs a larger --size', async () => {
   const isOld = /^restic 0\.14\./.test(String(execFileSync('restic', ['version'])));
   await inVolume(files, String.raw`ln -s "$(printf 'caf\351')" odd; truncate -s 100M sparse`);
   if (isOld) {
@@ -173,7 +173,7 @@ test('with restic 0.14, data that it cannot preserve is refused; otherwise the d
   expect(await inVolume(copy, describeFiles)).toBe(await inVolume(files, describeFiles));
 }, 400_000);
 
-test("a tenant may list its own namespace's backups, but not change them or the policy; the password is in no log or status", async () => {
+test("a namespace admin may list that namespace's backups, but not change them or the policy; the password is in no log or status", async () => {
   await cluster.kubectl('create rolebinding tenant -n shop --clusterrole admin --user tenant');
   const may = async (what: string) =>
     (await cluster.tryKubectl(['auth', 'can-i', '--as', 'tenant', ...what.split(' ')])).code === 0;

@@ -125,7 +125,7 @@ test('two commands enable state and volume backups, and a database is backed up 
   keysFile = await trimast('m1', 'backup', 'keys', '-');
 }, 600_000);
 
-test('two commands restore every row of the backup on a new machine with the old name', async () => {
+test('after all machines are destroyed, two commands restore every backed-up row on a new machine with the old name', async () => {
   await recover('m1');
 }, 600_000);
 
@@ -135,7 +135,7 @@ test('three commands restore the cluster on two machines with new names and addr
   resticEnv = await trimast('n1', 'volume', 'backup', 'env');
 }, 600_000);
 
-test('stock restic alone checks the bucket and restores the files', async () => {
+test('stock restic checks the bucket and restores the files without Trimast', async () => {
   await Promise.all(machines.machines.map((machine) => machine.burn()));
   for (const [index, restic] of ['restic', process.env.TRIMAST_NEW_RESTIC].filter(Boolean).entries()) {
     const target = join(folder, `files-${index}`);

@@ -111,7 +111,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.destroy());
 
-test('each StatefulSet pod keeps its data across a pod deletion and a cluster restart', async () => {
+test('StatefulSet pods keep their data when they are deleted, and the first pod also across a cluster restart', async () => {
   await apply(database);
   await ready();
   const { items } = await cluster.json<{ items: PersistentVolumeClaim[] }>('get pvc -l app=db');

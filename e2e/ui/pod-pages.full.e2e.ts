@@ -58,7 +58,7 @@ async function outcomeAt(origin: string): Promise<unknown> {
   return JSON.parse((await tab.locator('output').textContent())!);
 }
 
-test("at the dashboard's address, a pod's page runs but cannot use the session, browser storage or workers", async () => {
+test("a pod's page that is served from the dashboard's origin runs, but cannot use the session, browser storage or web workers", async () => {
   expect(await outcomeAt(new URL(page.url()).origin)).toMatchObject({
     user: 'refused',
     session: 'refused',

@@ -69,7 +69,7 @@ test('a key that another user changed during the edit is not overwritten until t
   expect(JSON.parse(await read('configmap/app', '.data'))).toEqual({ color: 'black', size: 'L' });
 });
 
-test('a hidden Secret value survives an undone keystroke, and its draft detects conflicts but is never saved in browser storage', async () => {
+test('typing and deleting a character leaves a hidden Secret value unchanged, and a draft detects conflicts but is not saved in browser storage', async () => {
   await cluster.kubectl('create secret generic db --from-literal=password=tiger');
   await open('object/secrets/default/db');
   await textbox('password').press('x');
@@ -126,7 +126,7 @@ test('the Scale and Roll back dialogs detect a change that happens while they ar
   expect(await button('Roll back', dialog()).isDisabled()).toBe(true);
 });
 
-test('a YAML draft survives other tabs and a reload, and still detects conflicts', async () => {
+test('a YAML draft survives a switch of tabs and a page load, and still detects conflicts', async () => {
   await open('object/deployments.apps/default/api?tab=yaml');
   await expect.poll(() => textbox('Status').inputValue()).toContain('readyReplicas: 1');
   await textbox('YAML').fill((await textbox('YAML').inputValue()).replaceAll('image: shop:1', 'image: shop:7'));
@@ -151,7 +151,7 @@ test('a YAML draft survives other tabs and a reload, and still detects conflicts
   expect(await stored()).not.toContain('shop:7');
 });
 
-test('Escape keeps the input of the Create dialog, and the browser asks before a reload discards it', async () => {
+test('closing the Create dialog with Escape keeps its input, and the browser asks before a reload discards that input', async () => {
   await button('Create').click();
   await dialog().getByRole('radio', { name: 'YAML' }).check();
   const text = JSON.stringify(configMap('drafted'));
@@ -169,7 +169,7 @@ test('Escape keeps the input of the Create dialog, and the browser asks before a
   await button('Create').waitFor();
 });
 
-test('the keyboard selects and deletes rows; an object that was recreated meanwhile stays', async () => {
+test('rows can be selected and deleted with the keyboard, and an object that was recreated meanwhile is not deleted', async () => {
   await apply(...['a', 'b', 'c', 'd', 'e'].map((name) => configMap(`old-${name}`, {}, { set: 'old' })));
   const left = () => read('configmaps -l set=old', '.items[*].metadata.name');
   await open('list/configmaps?namespace=default&find=old-');
@@ -197,7 +197,7 @@ test('the keyboard selects and deletes rows; an object that was recreated meanwh
   expect(await page.evaluate('document.activeElement.role')).toBe('grid');
 });
 
-test('several workloads are restarted, and several nodes cordoned', async () => {
+test('bulk actions restart several Deployments and cordon several nodes', async () => {
   await open('list/deployments.apps?namespace=default');
   await page.getByRole('checkbox', { name: 'Select api' }).click();
   await page.getByRole('checkbox', { name: 'Select web' }).click({ modifiers: ['Shift'] });
@@ -216,7 +216,7 @@ test('several workloads are restarted, and several nodes cordoned', async () => 
   expect(await read('nodes', '.items[*].spec.unschedulable')).toBe('true true');
 });
 
-test('a bulk patch skips a recreated object', async () => {
+test('a bulk restart fails for an object that was recreated meanwhile, and leaves it unchanged', async () => {
   await open('list/deployments.apps?namespace=default');
   await page.getByRole('checkbox', { name: 'Select api' }).click();
   await button('Restart').click();
@@ -228,7 +228,7 @@ test('a bulk patch skips a recreated object', async () => {
   expect(await read('deployment/api', '.spec.template.metadata.annotations')).toBe('');
 });
 
-test('volumes sort by capacity, and deleting them needs an acknowledgement', async () => {
+test('PersistentVolumes sort by capacity, and deleting them requires checking a confirmation box', async () => {
   const volume = (storage: string) => ({
     apiVersion: 'v1',
     kind: 'PersistentVolume',
@@ -247,7 +247,7 @@ test('volumes sort by capacity, and deleting them needs an acknowledgement', asy
   await page.getByText('Deleted 3 PersistentVolumes.').waitFor();
 });
 
-test('an Ingress and a role show their rules', async () => {
+test('the pages of an Ingress and a Role show their rules', async () => {
   await cluster.kubectl('create ingress shop --rule=shop.example/api*=api:80,tls=cert --rule=shop.example/=web:http');
   await open('object/ingresses.networking.k8s.io/default/shop');
   await page.getByRole('row', { name: /shop.example.*\/api.*Prefix.*api:80/ }).waitFor();

@@ -75,7 +75,7 @@ async function latest(log: Locator): Promise<number> {
 
 const numberOf = (line: string | null | undefined) => Number(/^line (\d+)$/.exec(line ?? '')?.[1]);
 
-test('the log from before a crash can be reached in three steps', async () => {
+test("the log from before a container's crash is two clicks from the overview, and is rendered as text", async () => {
   const page = await signedIn();
   await page.getByRole('link', { name: 'crashing' }).first().click({ timeout: 120_000 });
   await page.getByText('Container main keeps crashing, most recently with exit code 3.').waitFor({ timeout: 120_000 });
@@ -86,7 +86,7 @@ test('the log from before a crash can be reached in three steps', async () => {
   await page.context().close();
 });
 
-test('a shell can be opened in three steps, and its output is rendered as text', async () => {
+test('a shell is three clicks from the overview, and its output is rendered as text', async () => {
   const page = await signedIn();
   await page.getByRole('link', { name: 'Pods', exact: true }).click();
   await page.getByRole('link', { name: 'counter' }).click();
@@ -122,7 +122,7 @@ test('uploads files to a container and downloads them', async () => {
   await page.context().close();
 });
 
-test('when the leader is killed, lists and logs continue without gaps or duplicates, and a terminal shows its state', async () => {
+test('when masters are killed, lists keep updating, logs have no gaps or duplicates, and a terminal stays connected or can reconnect', async () => {
   const page = await signedIn();
   const [list, terminal] = [await page.context().newPage(), await page.context().newPage()];
   await page.goto(`${ui}object/pods/default/counter?tab=logs`);

@@ -82,7 +82,7 @@ test.each([
   ['deployments.apps/default/probe', 'running but not ready', /Readiness probe failed: cache is cold/],
   ['deployments.apps/default/rejected', 'Pods cannot be created', /absent/],
   ['statefulsets.apps/default/rejected-set', 'Pods cannot be created', /absent/],
-])('the page of %s shows the cause of its problem first', async (path, text, detail) => {
+])('the page of %s shows one problem with its cause', async (path, text, detail) => {
   await page.goto(`${ui}object/${path}`);
   await problems().getByText(detail).waitFor(patience);
   await expect.poll(() => problems().getByRole('listitem').allTextContents()).toEqual([expect.stringContaining(text)]);
@@ -96,7 +96,7 @@ test("a workload's page names its unfinished init container, and the Logs tab sh
   await page.getByRole('log').getByText('waiting for the database').waitFor();
 });
 
-test('a running pod shows its last exit, limits and usage', async () => {
+test("the page of a running pod shows its container's last exit, limits and usage", async () => {
   await page.goto(`${ui}object/pods/default/restarted`);
   const main = page.getByRole('region', { name: 'Container main' });
   await main.getByText('Running, ready').waitFor(patience);

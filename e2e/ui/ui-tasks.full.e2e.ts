@@ -275,7 +275,7 @@ test('restores a deleted object from its page and from the list', async () => {
   await expect.poll(text).toBe('hello');
 });
 
-test('drains a node, and shows which pods are evicted, which stay and why', async () => {
+test('drains a node, and explains why a pod without a controller stays', async () => {
   const container = { name: 'main', image: 'busybox' };
   const spec = { nodeName: 'hollow-1', containers: [container] };
   await apply({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'bare' }, spec });
@@ -290,7 +290,7 @@ test('drains a node, and shows which pods are evicted, which stay and why', asyn
   await button('Uncordon').waitFor();
 });
 
-test('dialogs are accessible and render object content as plain text', async () => {
+test('the Undo and Delete dialogs pass the accessibility checks, and object content is rendered as plain text', async () => {
   const hostile = '<img src=x onerror="globalThis.hurt=1">';
   await cluster.tryKubectl(['annotate', 'deployment/web', `note=${hostile}`]);
   await open('deployments.apps/default/web');

@@ -64,7 +64,7 @@ test('a "trimast ui" link signs in only once, and the first page is under 100 kB
   await Promise.all([page, second].map((one) => one.context().close()));
 });
 
-test("the masters page reports a failover and each master's progress", async () => {
+test('the masters page reports a failover, and shows the killed master as unreachable and later as an up-to-date follower', async () => {
   const page = await signedIn();
   await page.getByRole('link', { name: 'Masters and nodes' }).click();
   const before = (await cluster.leader()).name;
@@ -79,7 +79,7 @@ test("the masters page reports a failover and each master's progress", async () 
   await page.context().close();
 });
 
-test('a connection reset during page load breaks neither the page nor the sign-in code', async () => {
+test('sign-in with a link succeeds although requests during the page load fail once with a connection reset', async () => {
   const page = await (await browser.newContext()).newPage();
   const rights = '/apis/authorization.k8s.io/v1/selfsubjectrulesreviews';
   const script = '/ui/assets/main-*.js';
@@ -169,7 +169,7 @@ test('pages pass the accessibility checks in light mode, dark mode and on a smal
   await page.context().close();
 });
 
-test('a keyboard-only user can find an object by part of its name and check its connectivity', async () => {
+test('a keyboard-only user can find a Service by part of its name and check its connectivity', async () => {
   const page = await signedIn();
   await page.keyboard.press('Control+k');
   await page.keyboard.type('we');
@@ -227,7 +227,7 @@ test('object content is rendered as text, never as HTML', async () => {
   await page.context().close();
 });
 
-test('a user with access to one namespace sees it, and no errors about other namespaces', async () => {
+test('a user with access to one namespace sees only that namespace, and no request of the dashboard is refused', async () => {
   await cluster.kubectl('create namespace shop');
   await cluster.kubectl('create serviceaccount visitor -n shop');
   await cluster.kubectl('create rolebinding visitor --clusterrole=view --serviceaccount=shop:visitor -n shop');
