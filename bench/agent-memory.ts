@@ -2,8 +2,8 @@
  * Measures an agent's resource use: `./trimast bench agent-memory [PODS]` (default 100). Needs root.
  *
  * Reports resident memory and CPU time, first when idle and then with PODS pods. Each pod has an HTTP readiness probe
- * and a TCP liveness probe, with Kubernetes' period of 10 seconds. `anonymous` is the agent's private memory. The rest
- * is file-backed pages, which all agents and masters on a machine share.
+ * and a TCP liveness probe, at the default period of 10 seconds. `anonymous` is the agent's private memory. The rest is
+ * file-backed pages, which all agents and masters on a machine share.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -71,7 +71,7 @@ function startProbe(master: string, intervalMs: number): WriteProbe {
   return probe;
 }
 
-/** Starts a probe on a follower, and returns after enough writes were acknowledged within one term. */
+/** Starts a probe on a follower, and waits until `warmUpWrites` writes have been acknowledged within one term. */
 async function warmUp(target: ClusterTarget): Promise<{ leader: string; term: number; probe: WriteProbe }> {
   return until('writes without an election', async () => {
     const { leader, follower, term } = await stableRoles(target);

@@ -89,7 +89,7 @@ async function openFirstPage(page: Page, address: string): Promise<{ ms: number;
   session.on('Network.loadingFinished', ({ encodedDataLength }) => {
     bytes += encodedDataLength;
   });
-  // The page records the time itself, because polling would slow it down.
+  // The page records the time itself, because polling from Playwright would slow the page down.
   await page.addInitScript(`
     const look = () => {
       const isTold = document.querySelector('.overview .card :is(h2, p)') && !document.querySelector('[aria-busy=true]');
@@ -104,8 +104,8 @@ async function openFirstPage(page: Page, address: string): Promise<{ ms: number;
     observer.observe(document, { childList: true, subtree: true, attributes: true });
   `);
   await page.goto(address, { waitUntil: 'commit' });
-  // Wait before the first query, for which Playwright injects 330 kB of script. The wait also counts the bytes that the
-  // page loads after it appears.
+  // Wait before the first Playwright query, which injects 330 kB of script and would slow the page down. Bytes that the
+  // page loads during the wait are counted too.
   await sleep(restMs);
   const shownMs = () => (globalThis as { readonly shownMs?: number }).shownMs;
   const shown = await page.waitForFunction(shownMs, undefined, { polling: 100 });

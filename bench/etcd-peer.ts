@@ -28,7 +28,7 @@ export class EtcdPeer {
     this.#gap = gap;
   }
 
-  /** Returns undefined unless the environment configures etcd. */
+  /** Returns undefined unless TRIMAST_ETCD_UP, TRIMAST_ETCD_DOWN and TRIMAST_ETCD_GAP are all set. */
   static fromEnvironment(): EtcdPeer | undefined {
     const { TRIMAST_ETCD_UP: up, TRIMAST_ETCD_DOWN: down, TRIMAST_ETCD_GAP: gap } = process.env;
     return up && down && gap ? new EtcdPeer(up, down, gap) : undefined;

@@ -48,7 +48,10 @@ async function processorSeconds(kind: string): Promise<number> {
   return ticks / 100;
 }
 
-/** Prefetches the image. Returns the elapsed seconds, and the CPU seconds per GiB and node. */
+/**
+ * Prefetches the image to `nodes`. Returns the elapsed seconds, and the CPU seconds of the agents and of containerd per
+ * GiB and node.
+ */
 async function fetchTo(image: string, nodes: readonly string[]) {
   const use = async () => Promise.all(['agent', 'containerd'].map(processorSeconds));
   const before = await use();
@@ -72,7 +75,7 @@ try {
     await origin.addImage(name, '1', mib, layers);
     await fetchTo(`${at}/${name}:1`, ['worker-1']);
   }
-  // From here on, the registry should only resolve tags.
+  // Both images are now on worker-1, so from here on the registry should only be asked to resolve tags.
   limitLinks();
   origin.asked = [];
   const load = machineLoad();

@@ -109,7 +109,10 @@ const inNode = (worker: string, ...command: string[]) => ['netns', 'exec', names
 const stateOf = (worker: string): Promise<NodeState> =>
   readNodeState(namespaceOf(worker), join(cluster.dir, 'data', worker, 'ipam'), isPod);
 
-/** Runs pod lifecycles, and tracks all churn pods with one watch. It lists the pods again whenever that watch ends. */
+/**
+ * Creates and deletes the churn pods, and tracks them all with one watch. It lists the pods again whenever that watch
+ * closes.
+ */
 class Lives {
   readonly #api = connect(cluster.kubeconfig);
   readonly #pods = new Map<string, Pod>();
@@ -212,7 +215,10 @@ async function killInTurn(signal: AbortSignal): Promise<Record<string, number>> 
   return kills;
 }
 
-/** Returns the pod names that the cluster DNS still resolves, queried from a node. */
+/**
+ * Queries the cluster DNS from a node. Returns the names of churn pods and their headless Service that still resolve,
+ * or whose lookup failed unexpectedly.
+ */
 async function knownNames(worker: string): Promise<string[]> {
   const script = `
     const resolver = new (require('node:dns').promises.Resolver)({ timeout: 2000 });
@@ -265,15 +271,15 @@ try {
     const address = members.find(({ name }) => name === worker)!.address;
     await hold(`ClusterIP from ${worker}`, namespaceOf(worker), clusterIP!, 9000);
     await hold(`node port of ${worker}`, undefined, address, ports![0]!.nodePort!);
-    // Creates UDP flows from a client that never checks for a receiver.
+    // Sends UDP datagrams to the Service whether or not it has endpoints, to create conntrack entries.
     background.push(
       spawn('ip', inNode(worker, 'bash', '-c', `while sleep 0.2; do echo x > /dev/udp/${log}/514; done 2>/dev/null`)),
     );
   }
 
   const lives = new Lives().start();
-  // The first pods on a node create shared chains, such as those for host ports. These stay, so they belong in the
-  // baseline.
+  // The first pods on a node create shared nftables chains, such as those for host ports. The chains outlive the pods,
+  // so they belong in the baseline.
   await Promise.all(Array.from({ length: 8 }, (_, i) => lives.live(total + i * 10)));
   await sleep(2_000);
   const before = await Promise.all(workers.map(stateOf));

@@ -86,7 +86,10 @@ async function newName(net: string, number: number): Promise<number> {
 
 interface Fault {
   readonly harm: string;
-  /** A shell command whose output differs from the original until the fault is repaired. */
+  /**
+   * A shell command that prints the affected state. The fault counts as repaired when the output is the same as before
+   * the fault.
+   */
   readonly look: string;
 }
 const rules = "nft list ruleset | grep -vE 'counter|handle|expires' | sort | sha1sum";

@@ -27,7 +27,9 @@ const [kubeconfig, rounds = '3', word = ''] = process.argv.slice(2);
 if (!kubeconfig) throw new Error('no kubeconfig given; usage: ./trimast bench placement KUBECONFIG [ROUNDS]');
 const fixture = new URL('../src/scheduler/placement/kube-scheduler.json', import.meta.url);
 const namespace = 'default';
-/** kube-scheduler retries a pod after at most 10 seconds. */
+/**
+ * How long to wait for further changes while pods are pending. kube-scheduler retries a pod after at most 10 seconds.
+ */
 const quietMs = 12_000;
 const pollMs = 5;
 const priorityClasses = { group: 'scheduling.k8s.io', version: 'v1', resource: 'priorityclasses' };

@@ -16,7 +16,7 @@ import { quantiles, save } from './node/results.ts';
 
 const rounds = Number(process.argv[2] ?? 50);
 const masters = Number(process.argv[3] ?? 3);
-/** The most milliseconds that a bound claim may add to the median. */
+/** The target: the most milliseconds that a bound claim may add to the median start time. */
 const bar = 50;
 const warmUp = 3;
 /** Long enough for the cleanup after a pod's removal to finish. */

@@ -39,7 +39,7 @@ async function fill(client: HttpClient): Promise<void> {
           await client.create(resources.configMaps, object);
           break;
         } catch (error) {
-          // An earlier attempt succeeded before its connection broke.
+          // An earlier attempt created the object, but its response was lost.
           if (error instanceof ApiError && error.reason === 'AlreadyExists') break;
           if (tries === fillTries) throw error;
           await new Promise((resolve) => setTimeout(resolve, 500));

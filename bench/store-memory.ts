@@ -1,6 +1,6 @@
 /**
- * Measures the store alone: CPU time per applied put, and resident memory after many puts to few keys, with a leader's
- * compaction.
+ * Measures the store alone: CPU time per applied put, and resident memory after many puts to few keys. History is
+ * compacted as a leader would compact it.
  *
  *   node --expose-gc bench/store-memory.ts [puts] [keys] [value bytes]
  */

@@ -142,13 +142,16 @@ async function measure(name: string, work: () => Promise<Moved>): Promise<void> 
   console.log(`${name}: ${speed}, ${isIntact ? 'intact' : 'NOT INTACT'}; ${watch.end()}`);
 }
 
-/** Reads the stream, and checks it against the SHA-256 of the container's file. */
+/** Reads the stream, and checks its SHA-256 against `sha256`, the hash of the file in the container. */
 async function compared(stream: AsyncIterable<Buffer>, sha256: string): Promise<Moved> {
   const got = await digest(stream);
   return { bytes: got.bytes, isIntact: got.sha256 === sha256 };
 }
 
-/** Measures a command's standard output and standard input. `exec` starts the command in the container. */
+/**
+ * Measures the throughput of a command's standard output and standard input. `exec` starts the command in the
+ * container.
+ */
 async function execs(when: string, sha256: string, exec: (...command: string[]) => Child): Promise<void> {
   await measure(`exec, from the container${when}`, () => {
     const child = exec('cat', '/v/data');
@@ -217,8 +220,8 @@ async function logs(): Promise<void> {
 }
 
 /**
- * Times an agent restart without and with an open exec. The agent terminates open commands, which must not slow the
- * restart.
+ * Times an agent restart without and with an open exec session. The agent terminates open sessions when it stops, which
+ * must not slow the restart.
  */
 async function restarts(): Promise<void> {
   for (const what of ['nothing', 'an exec']) {

@@ -172,7 +172,7 @@ async function createMany(session: ClientHttp2Session, run: string, count: numbe
     else if (answered === count) stream.end();
   };
   const created = piecesOf('together', (answer) => {
-    // A success starts with field 1, the name. A failure has field 6.
+    // A successful response starts with protobuf field 1, the name. A failure has field 6 instead.
     if (answer[0] !== 0x0a) throw new Error(`stream: create was refused: ${answer}`);
     answered++;
     send();

@@ -1,6 +1,6 @@
 /**
- * Compares a volume backup with plain restic on the same mounted files, each with its own directory repository. Every
- * round rewrites data with random bytes, and the two sides take turns at going first. Needs root.
+ * Compares a volume backup with plain restic on the same mounted files, each with its own repository in a local
+ * directory. Every round rewrites data with random bytes, and the two alternate in going first. Needs root.
  *
  *   node bench/volume-backup.ts [--mib 1024] [--rounds 3]
  */

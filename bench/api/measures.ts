@@ -13,7 +13,7 @@ export interface Measure {
   readonly unit: string;
   /**
    * The target for the ratio Trimast / Kubernetes: a minimum for rates, a maximum for times and sizes. If absent, the
-   * ratio is only reported.
+   * ratio is reported but not checked.
    */
   readonly bar?: number;
   readonly better: 'more' | 'less';
@@ -127,7 +127,10 @@ async function createPods(side: Side, count: number, ...flags: string[]): Promis
   return figure(output, /create concurrency \d+: ([\d.]+) pods\/s/);
 }
 
-/** The client program fails if any watch closes early. */
+/**
+ * Returns the p99 delay in milliseconds from a write to its event at 1,000 watchers. The client program fails if any
+ * watch closes early.
+ */
 async function fanOut(side: Side, kubeconfig: string): Promise<number> {
   const args = ['-watchers', '1000', '-writes', '30', '-namespace', namespaces.few];
   return figure(await side.client('kube-watch-fanout', args, kubeconfig), /write to event.*p99 ([\d.]+) ms/);

@@ -26,7 +26,7 @@ export interface SideOptions {
   /** A kubeconfig that points directly at one API server. For Trimast, that server is a follower. */
   readonly direct: string;
   readonly processes: readonly Process[];
-  /** The processes whose memory is measured: the masters, or kube-apiserver and one etcd member. */
+  /** The processes whose memory is measured: Trimast's masters, or kube-apiserver and one etcd member. */
   readonly replica: readonly Process[];
 }
 
@@ -66,7 +66,10 @@ export class Side {
     return this.#ofReplica(({ pid }) => processMemory(pid)[part]);
   }
 
-  /** Returns the peak increase in a replica's resident memory while `work` runs. */
+  /**
+   * Returns the peak increase in a replica's resident memory while `work` runs. For Trimast, it is the largest increase
+   * of any master.
+   */
   async extraMiB(work: () => Promise<unknown>): Promise<number> {
     const before = new Map(this.replica.map(({ pid }) => [pid, memoryMiB(pid, 'VmRSS')]));
     for (const { pid } of this.replica) writeFileSync(`/proc/${pid}/clear_refs`, '5');

@@ -1,4 +1,7 @@
-/** Writes to one master at a steady pace, open loop, and records when each acknowledged write started and finished. */
+/**
+ * Writes to one master at a steady rate without waiting for responses, and records when each acknowledged write started
+ * and finished.
+ */
 import { HttpsTransport } from '../../src/client/https-transport.ts';
 import type { ClusterAccess } from '../../src/client/kubeconfig.ts';
 

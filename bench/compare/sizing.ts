@@ -5,9 +5,12 @@ import { reservedBytes } from '../../src/store/quota.ts';
 import { formatNumber, type Measure, median, ownName, type Section } from './figures.ts';
 import { idleCpu, peakMemory } from './loads/cluster.ts';
 
-/** The safety factor over the measured peak, and over the memory at which a master refuses writes. */
+/**
+ * The safety factor. It multiplies the measured peak, or the memory that a master needs to accept writes at this size
+ * if that is larger.
+ */
 const headroom = 1.25;
-/** The sizes of the stored objects in this load. */
+/** The approximate sizes of a stored pod and a stored node in the cluster benchmark. */
 const podBytes = 3_600;
 const nodeBytes = 4_000;
 const eventsPerPod = 4;

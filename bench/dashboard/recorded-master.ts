@@ -79,11 +79,11 @@ async function serve(pods: number): Promise<void> {
     });
     await store.transact({ compare: [], success });
   }
-  // Free the test proposer's replay log.
+  // Free the memory of the commands that the test proposer has recorded.
   proposer.log.length = 0;
   source.start();
   while (source.pods().length < pods) await sleep(100);
-  // Collect the garbage from the setup, so that it does not count as the cost of a page.
+  // Collect the garbage from the setup now, so that the collection is not counted as CPU time caused by the dashboard.
   globalThis.gc?.();
 
   const answers: {

@@ -6,7 +6,9 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** `program` must include the components below, as `otelcol-contrib` does. */
+/**
+ * `program` must be a Collector build with all components that the configuration below uses, such as `otelcol-contrib`.
+ */
 export function startCollector(program: string, folder: string, port: number): ChildProcess {
   const storage = join(folder, 'collector');
   mkdirSync(storage);

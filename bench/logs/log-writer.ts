@@ -16,8 +16,8 @@ export class LogWriter {
   }
 
   /**
-   * Appends until each log has `count` lines. The logs differ in their first line, because the OpenTelemetry Collector
-   * treats files with the same beginning as one.
+   * Appends until each log has `count` lines. The lines contain the container's index, because the OpenTelemetry
+   * Collector treats files with the same beginning as one file.
    */
   writeUntil(count: number): void {
     if (count <= this.written) return;

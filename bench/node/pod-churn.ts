@@ -121,7 +121,10 @@ export class PodChurn {
     this.#gone++;
   }
 
-  /** Reports pods that have stayed in one stage for too long: either the pod or its status update was lost. */
+  /**
+   * Reports pods that have stayed in one stage for too long, and stops tracking them. Either the pod or its status
+   * update was lost.
+   */
   checkStages(): void {
     const nowMs = performance.now();
     for (const [name, { stage, sinceMs, kind }] of this.#pods) {
@@ -201,7 +204,7 @@ export function churningPod(name: string, kind: Kind, spec: Partial<Pod['spec']>
     kind: 'Pod',
     metadata: { name, namespace: 'default' },
     spec: {
-      // With a grace period of 0, the API would remove the pod and free its capacity before the node has stopped it.
+      // Not 0, because the API server would then remove the pod and free its resources before the node has stopped it.
       terminationGracePeriodSeconds: 1,
       restartPolicy: kind === 'ends' ? 'Never' : 'Always',
       containers: [{ name: 'main', image: 'trimast.local/busybox', command: ['sh', '-c', script] }],

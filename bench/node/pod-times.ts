@@ -40,7 +40,7 @@ export class PodWatch {
     return this.#times.get(name) ?? {};
   }
 
-  /** Resolves once a watch event makes `condition` true. */
+  /** Resolves once `condition` is true, checking now and after each watch event. Rejects if the watch fails. */
   async until(condition: () => boolean): Promise<void> {
     while (!condition()) {
       if (this.#failure) throw this.#failure;
@@ -53,7 +53,10 @@ export class PodWatch {
     await this.#done;
   }
 
-  /** kube-apiserver closes a watch that falls behind, so this resumes from the last resource version. */
+  /**
+   * Watches the pods. kube-apiserver closes a watch that falls behind, so a closed watch is resumed from the last
+   * resource version.
+   */
   async #run(client: HttpClient, options: ListOptions): Promise<void> {
     const { signal } = this.#abort;
     let { resourceVersion } = options;

@@ -8,7 +8,7 @@ import type { ApiClient } from '../../src/client/types.ts';
 import { takeSnapshot } from '../../src/server/cluster/snapshot-source.ts';
 import { writeBackup } from '../../src/server/cluster/write-backup.ts';
 
-/** @returns the name of the backup that was written to the directory `folder`. */
+/** Writes the backup into the directory `folder`, and returns the backup's name. */
 export async function prepareState(folder: string, fill: (client: ApiClient) => Promise<void>): Promise<string> {
   const { client, store } = await createTestApi();
   await fill(client);

@@ -9,7 +9,7 @@ export interface Watched {
   readonly pid: number;
 }
 
-/** Threads that used less CPU time than this are not listed. */
+/** Threads that used less CPU time than this are not listed, but count toward the totals. */
 const worthMs = 10;
 
 /** Starts measuring. The returned function describes the CPU time used since this call, one process per line. */

@@ -25,7 +25,10 @@ const timeoutMs = 180_000;
 /** The agent gets more changes than kube-proxy, which needs many seconds for each. */
 const ownChanges = 100;
 const settleMs = 10_000;
-/** The pause between changes. kube-proxy syncs at most once a second, which would delay faster changes. */
+/**
+ * The pause between changes. kube-proxy syncs at most once a second, so a shorter pause would add its rate limit to the
+ * measured time.
+ */
 const pauseMs = { trimast: 50, 'kube-proxy': 1_200 };
 
 export interface SideFigures {

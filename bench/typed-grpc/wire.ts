@@ -1,4 +1,4 @@
-/** Encodes requests and messages by hand, so that the client is cheap and all forms send the same object. */
+/** Encodes requests and messages by hand, so that the client uses little CPU and every `Form` sends the same object. */
 import { encodeAs } from '../../src/api/codec/protobuf/encode.ts';
 
 /**

@@ -1,4 +1,4 @@
-/** Tests custom resources with stock kubectl, through the load balancer and on every master. */
+/** Tests custom resources with stock kubectl. */
 import { expect, test } from 'vitest';
 import { sharedCluster } from '../support/shared-cluster.ts';
 

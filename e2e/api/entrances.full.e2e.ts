@@ -1,6 +1,7 @@
 /**
- * Calls every route of a master with every identity, and checks that each call appears in the audit log. The routes
- * come from the access rules, the service definitions and discovery, so a new route is tested without a change here.
+ * Calls every route of a master with every identity, and checks that each call appears in the audit log. Most routes
+ * come from the access rules, the service definitions and discovery, so new ones are tested without a change here. The
+ * dashboard and registry routes are listed by hand.
  *
  * A call that could change something has a malformed body. It counts as served if the handler rejects that body.
  */
@@ -214,7 +215,8 @@ async function expectTable(routes: readonly Route[]): Promise<void> {
 
 test('the machine and identity routes on the API port admit only the permitted identities', async () => {
   const routes = Object.entries(machineRoutes).map(([name, rule]) => {
-    // A node that has left is revoked. If it repeats the request, it gets a success response and nothing changes.
+    // A node's certificate is revoked when the node leaves. If the node repeats the request, it gets a success response
+    // and nothing changes.
     const who = name === 'POST /trimast/leave' ? [...served[rule]!, 'revoked' as const] : served[rule]!;
     return httpRoute(rule === 'rbac' ? `${name}?namespace=default` : name, who);
   });

@@ -74,7 +74,10 @@ function changes(before: Record<string, string>, after: Record<string, string>):
   );
 }
 
-/** Removes the fields that an apply may change: the resource version and kubectl's last-applied annotation. */
+/**
+ * Removes the fields that an apply may change: the resource version, kubectl's last-applied annotation and a
+ * Deployment's generation.
+ */
 function content(texts: Record<string, string>): Record<string, string> {
   return Object.fromEntries(
     Object.entries(texts).map(([name, text]) => {

@@ -42,7 +42,7 @@ beforeAll(async () => {
   await cluster.must('kill', before.name);
   await waitFor('another leader', async () => (await cluster.leader()).name !== before.name);
   await cluster.kubectl('create configmap after-the-kill');
-  // Restarts the killed master, so that the programs also write to a cluster of three masters again.
+  // Restarts the killed master, so that the programs are also tested after the cluster is back at three masters.
   await cluster.must('start', before.name);
   await waitFor('a master that serves again', async () => {
     const { members } = await cluster.status();

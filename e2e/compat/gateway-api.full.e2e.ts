@@ -1,4 +1,7 @@
-/** Gateway API's own conformance suite, HTTP and gRPC core, against the `ingress` add-on as `init` sets it up. */
+/**
+ * Runs the core HTTP and gRPC tests of the Gateway API conformance suite against the `ingress` add-on, as `trimast
+ * init` sets it up.
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

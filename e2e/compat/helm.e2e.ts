@@ -56,7 +56,7 @@ describe(`Helm ${'missing' in helm ? `(skipped: ${helm.missing})` : ''}`, () => 
         [3, 'deployed'],
       ]);
 
-      // An invalid upgrade leaves the release unchanged.
+      // An upgrade with an invalid value fails, and the greeting stays unchanged.
       await expect(run('upgrade', 'shop', chart, '--set', 'replicas=-1', ...values)).rejects.toThrow('spec.replicas');
       expect(await greeting()).toBe('hello');
 

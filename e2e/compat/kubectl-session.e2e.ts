@@ -11,7 +11,7 @@ import { compareList } from './kubectl-session/compare.ts';
 
 const folder = join(import.meta.dirname, 'kubectl-session');
 /**
- * The command lists that run only in a full run. They write to Deployments while controllers do, so a write can get a
+ * The command lists to skip unless TRIMAST_FULL=1. They write to Deployments while controllers do, so a write can get a
  * conflict that is not in the recording.
  */
 const fullOnly = process.env.TRIMAST_FULL === '1' ? [] : ['change', 'rollout'];

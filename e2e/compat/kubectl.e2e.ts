@@ -302,7 +302,7 @@ spec:
     await kubectl('apply', '-f', whole);
     // Waits for the rollout first, because kubectl retries a diff for five seconds if the object changes during it.
     await kubectl('rollout', 'status', 'deployment/app', '--timeout=60s');
-    // As in Kubernetes, a zero value is omitted.
+    // As in Kubernetes, `hostNetwork: false` is omitted from the stored object.
     expect(await jsonPath('deployment/app', '.spec.template.spec.hostNetwork')).toBe('');
     expect(await kubectl('diff', '-f', whole)).toBe('');
     const difference = await attempt(['diff', '-f', less]);

@@ -109,7 +109,7 @@ test('the CA is replaced under load, and every process gets a certificate from t
   }
   const { written, failures } = await writer.stop();
   expect(failures).toEqual([]);
-  // The watch has been open since the start of the test, and its connection's certificate has long expired.
+  // The watch has been open since the start of the test, on a connection with a certificate from the old CA.
   await waitFor('the last write on the old watch', async () => seen.includes(`"name":"write-${written - 1}"`));
   expect(watch.exitCode).toBeNull();
   watch.kill();

@@ -141,7 +141,8 @@ test('masters survive each field at its maximum', { timeout }, async () => {
   await Promise.all(Array.from({ length: 8 }, work));
   console.log(`${cases.length} fields, of which ${refusals.length} accept no value`);
   expect.soft(refusals.filter((refusal) => !neverAccepted.test(refusal))).toEqual([]);
-  // Skips StatefulSets, because an ordered StatefulSet waits for each pod before it creates the next.
+  // Waits until the oversized workloads reach the limit on Pending pods. StatefulSets are skipped, because an ordered
+  // StatefulSet waits for each pod before it creates the next.
   for (const { kind, name } of cases.filter(({ isSize, kind }) => isSize && kind !== 'StatefulSet'))
     await awaitPodLimit(kind === 'HorizontalPodAutoscaler' ? 'target' : name);
 });

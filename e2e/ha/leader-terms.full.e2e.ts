@@ -1,4 +1,7 @@
-/** A master that has led must free the caches of its term, or every election brings it closer to its memory limit. */
+/**
+ * Tests that a former leader frees the caches of its term. Otherwise every election would bring it closer to its memory
+ * limit.
+ */
 import { afterAll, expect, test } from 'vitest';
 import { Cluster, waitFor } from '../support/cluster.ts';
 import { liveHeapBytes, upWithLiveHeap } from '../support/live-heap.ts';

@@ -32,8 +32,8 @@ const definition = {
 };
 
 /**
- * Pods that have little in common, ConfigMaps that are all metadata, and custom resources that are 20 times their size
- * when decoded.
+ * The objects that fill the store: pods that have little in common, ConfigMaps that are all metadata, and custom
+ * resources that grow 20-fold when decoded.
  */
 const fillers: readonly [GroupVersionResource, (name: string) => object][] = [
   [

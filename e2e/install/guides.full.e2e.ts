@@ -1,7 +1,7 @@
 /**
- * The guides for installation, upgrade, backup and recovery, run from their own code blocks on Debian machines with
- * systemd. m1 to m3 are masters and workers. PostgreSQL commits rows on a default claim on m2 throughout, and none may
- * be lost. The tests build on each other.
+ * Runs the code blocks of the guides for installation, upgrade, backup and recovery on Debian machines with systemd. m1
+ * to m3 are masters and workers. Throughout, PostgreSQL on m2 commits rows to a volume of the default class, and no row
+ * may be lost. The tests build on each other.
  */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import type { Server } from 'node:net';

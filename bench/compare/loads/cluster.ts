@@ -30,7 +30,7 @@ export const idleCpu = less('Idle CPU of the busiest master', '% of a core');
 const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
 const cpuMs = (pids: readonly number[]) => sum(pids.map(cpuTimeMs));
 
-/** Runs the load. If the pods are not available within `limitMs`, it records only partial results. */
+/** Runs the load. If the pods are not all available within `limitMs`, it records only partial results. */
 export async function loadCluster(cluster: RunningCluster, pods: number, limitMs: number, note: Note): Promise<void> {
   const { controlPlane, masters, simulator } = cluster;
   const client = new HttpClient(cluster.access, { timeoutMs: limitMs });

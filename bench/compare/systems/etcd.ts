@@ -8,10 +8,16 @@ import { PkiDirectory } from '../../../src/pki/pki-directory.ts';
 import type { Peers } from '../install-peers.ts';
 import type { RunningStore } from './types.ts';
 
-/** Uses Trimast's election timeout. etcd requires it to be at least five heartbeat intervals. */
+/**
+ * The flags that give etcd Trimast's election timeout. etcd requires the timeout to be at least five heartbeat
+ * intervals.
+ */
 const tunedFlags = ['--election-timeout=150', '--heartbeat-interval=30'];
 
-/** The certificate in the returned `tls` is also valid for an API server and its administrator. */
+/**
+ * The certificate in the returned `tls` can also be used as an API server's serving certificate and as an
+ * administrator's client certificate.
+ */
 export async function startEtcdStore(peers: Peers, isTuned: boolean): Promise<RunningStore & { pki: PkiDirectory }> {
   const pki = new PkiDirectory(mkdtempSync(join(tmpdir(), 'trimast-bench-peer-')));
   await pki.init('peer');

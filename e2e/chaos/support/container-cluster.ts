@@ -163,8 +163,8 @@ export class ContainerCluster implements ChaosTarget {
   }
 
   /**
-   * Disconnects the masters that appear in the most links, because a container can only be disconnected from its whole
-   * network.
+   * Reconnects all masters, then disconnects those that appear in the most `links`. Single links cannot be cut, because
+   * a container can only be disconnected from its whole network.
    */
   async block(links: readonly Link[]): Promise<void> {
     const network = this.#client.container.dockerode.getNetwork(this.#network);

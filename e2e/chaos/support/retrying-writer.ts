@@ -7,7 +7,7 @@ import type { HttpClient } from '../../../src/client/http-client.ts';
 import { type Call, noted } from '../../support/gaps.ts';
 import { connect } from '../../support/writer.ts';
 
-/** The most attempts per call, close to client-go's limit of ten retries. */
+/** The maximum number of attempts per call, close to client-go's limit of ten retries. */
 const attempts = 10;
 const firstPauseMs = 10;
 const maxPauseMs = 1_000;
@@ -16,7 +16,7 @@ export interface RetryingHistory {
   /** The names of the acknowledged ConfigMaps, and the monotonic time of each acknowledgment. */
   readonly acknowledged: string[];
   readonly acknowledgedAtMs: number[];
-  /** The calls that finally failed, each with its error message. */
+  /** The calls that failed and were not retried any further, each with its error message. */
   readonly failures: string[];
   /** Every attempt, including retries. */
   readonly calls: Call[];

@@ -78,7 +78,8 @@ export async function killLeaders(cluster: Cluster, kills: number, seed: number)
  * master.
  */
 async function killAndBind(leader: Member, log: ObjectLog, client: HttpClient, kill: number): Promise<number> {
-  // Opens the connections before the measurement, because each create that waits for a leader occupies one.
+  // Opens several connections before the measurement, because each create request that waits for a new leader occupies
+  // a connection.
   await Promise.all(Array.from({ length: connections }, () => client.raw('/version')));
   const bound = Promise.withResolvers<number>();
   const isOurs = ({ metadata }: TypedObject) => metadata?.labels?.kill === String(kill);

@@ -7,7 +7,7 @@ export type Tool = { readonly file: string } | { readonly missing: string };
 
 const buildTimeoutMs = 15 * 60_000;
 const installTimeoutMs = 5 * 60_000;
-/** The client version that the Python session was written for. */
+/** The version of the Kubernetes client library that the Python test program was written for. */
 const kubernetesClient = 'kubernetes==34.1.0';
 
 /** Uses only the Go that TRIMAST_GO names, not one on PATH, because the first build of these programs takes minutes. */

@@ -114,8 +114,8 @@ async function write(name: string, round: number): Promise<void> {
 }
 
 /**
- * Writes a final value until it is acknowledged. Unacknowledged writes may have been applied, so the end state would
- * otherwise be unknown.
+ * Retries writing a final value until the write is acknowledged. Earlier unacknowledged writes may or may not have been
+ * applied, so the end state would otherwise be unknown.
  */
 async function writeLast(name: string): Promise<void> {
   const body = { metadata: { name }, data: { round: 'last' } };

@@ -44,8 +44,8 @@ export class PatroniCluster {
   }
 
   /**
-   * Returns the timeline, which is the prefix of the WAL file name. Every promotion starts a new timeline, even that of
-   * a former primary.
+   * Returns the timeline, which is the prefix of the WAL file name. Every promotion starts a new timeline, even if a
+   * former primary is promoted again.
    */
   async timeline(): Promise<number> {
     const { answer } = await this.#ask('SELECT pg_walfile_name(pg_current_wal_lsn())', takeoverMs);

@@ -19,7 +19,7 @@ export interface KillableStore {
 }
 
 /**
- * The repeating sequence of victims: etcd members (leader, follower) and databases (primary, replica). Each is
+ * The repeating sequence of kill targets: etcd members (leader, follower) and databases (primary, replica). Each is
  * restarted before the next kill.
  */
 const turns = ['leader', 'primary', 'follower', 'primary', 'leader', 'replica'] as const;
@@ -27,8 +27,8 @@ const turns = ['leader', 'primary', 'follower', 'primary', 'leader', 'replica'] 
 export interface Kill {
   readonly turn: (typeof turns)[number];
   /**
-   * The recovery time. For a primary, until another primary accepts writes. For an etcd member, until every Patroni has
-   * completed a healthy check of etcd. For a replica, until a row is written.
+   * The recovery time after the kill. For a primary, it lasts until another primary accepts writes. For an etcd member,
+   * it lasts until every Patroni has completed a healthy check of etcd. For a replica, it lasts until a row is written.
    */
   readonly ms: number;
   /** The number of new timelines. Every promotion adds one, even if a former primary is promoted again. */

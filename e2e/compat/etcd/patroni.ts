@@ -1,7 +1,7 @@
 /**
- * Runs PostgreSQL servers on 127.0.0.1 under Patroni, which records the primary in an etcd. Each server has its own
- * data directory. Needs the Debian packages `postgresql`, `patroni`, `python3-etcd` and `python3-idna` and, when run as
- * root, the user `postgres`.
+ * Runs PostgreSQL servers on 127.0.0.1 under Patroni, which records the primary through the etcd API. Each server has
+ * its own data directory. Needs the Debian packages `postgresql`, `patroni`, `python3-etcd` and `python3-idna`, and the
+ * user `postgres`.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import {

@@ -8,8 +8,8 @@ export interface Step {
   readonly program?: 'etcdctl' | 'etcdutl';
   readonly stdin?: string;
   /**
-   * Marks the step as long-running. The listed commands run while the step's command is active, and then it gets
-   * SIGINT.
+   * Marks the step as long-running. The listed commands run while the step's command is active. The step's command then
+   * gets SIGINT.
    */
   readonly meanwhile?: readonly string[];
   /** Stores the pattern's first capture group under a name. */

@@ -1,4 +1,7 @@
-/** A TCP proxy to one server that stands in for a load balancer. A test can break it and point it at another server. */
+/**
+ * A TCP proxy to one server, used in place of a load balancer. A test can cut its connections and point it at another
+ * server.
+ */
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
 export interface Destination {

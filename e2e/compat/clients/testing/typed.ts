@@ -21,7 +21,10 @@ const run = (file: string, args: readonly string[], cwd = root, env: NodeJS.Proc
 
 export const nodeClient: Prepared = { command: [process.execPath, join(examples, 'main.mjs')] };
 
-/** Requires a Python that already has gRPC, because installing it takes a minute. */
+/**
+ * Generates the Python client's stubs. Python must already have grpcio-tools, because installing the package takes a
+ * minute.
+ */
 export async function preparePython(folder: string): Promise<Prepared> {
   const python = process.env.TRIMAST_PYTHON ?? 'python3';
   try {
@@ -37,7 +40,10 @@ export async function preparePython(folder: string): Promise<Prepared> {
   return { command: [python, join(examples, 'main.py')], env: { PYTHONPATH: gen } };
 }
 
-/** Uses the Python client's protoc. The first build takes minutes, so it runs only if TRIMAST_GO is set. */
+/**
+ * Builds the Go client with the protoc from Python's grpcio-tools. The first build takes minutes, so it runs only if
+ * TRIMAST_GO is set.
+ */
 export async function prepareGo(folder: string, python: Prepared): Promise<Prepared> {
   const go = process.env.TRIMAST_GO;
   if (!go) return { missing: 'TRIMAST_GO names no Go' };
@@ -55,7 +61,7 @@ export async function prepareGo(folder: string, python: Prepared): Promise<Prepa
   return { command: [join(folder, 'example')] };
 }
 
-/** The first build takes minutes, so it runs only if TRIMAST_MAVEN is set. */
+/** Builds the Java client. The first build takes minutes, so it runs only if TRIMAST_MAVEN is set. */
 export async function prepareJava(folder: string): Promise<Prepared> {
   const maven = process.env.TRIMAST_MAVEN;
   if (!maven) return { missing: 'TRIMAST_MAVEN names no Maven' };
