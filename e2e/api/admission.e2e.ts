@@ -94,7 +94,7 @@ async function refusals(data: Record<string, string>): Promise<boolean[]> {
   return results.map(({ status }) => status === 'rejected');
 }
 
-test("a validating webhook's denial names the webhook on every master, and its warnings reach kubectl", async () => {
+test("every master enforces a validating webhook's denial, the error names the webhook, and warnings reach kubectl", async () => {
   await cluster.kubectl('apply -f -', configuration('Validating', { url }));
   await waitFor('every master to ask', async () => (await refusals({ refuse: 'not this' })).every(Boolean));
   const refused = masters[0]!.create(resources.configMaps, configMap({ refuse: 'not this' }));
@@ -126,7 +126,7 @@ test('a mutating webhook behind a Service without a selector is reached through 
   await cluster.kubectl('delete mutatingwebhookconfiguration e2e-mutating');
 });
 
-test('the failure policy applies when the webhook is unreachable', async () => {
+test('an unreachable webhook fails the request by default, and lets it pass with failurePolicy Ignore', async () => {
   hook.kill();
   const failing = masters[1]!.create(resources.configMaps, configMap());
   await expect(failing).rejects.toMatchObject({ reason: 'InternalError' });

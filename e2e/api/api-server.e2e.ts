@@ -135,7 +135,7 @@ test('serves metrics, health checks and the built-in APIServices', async () => {
   expect(services).toContain('apiservice.apiregistration.k8s.io/v1.\n');
 });
 
-test('a service account with metrics access can scrape the series for rules and dashboards from masters and nodes', async () => {
+test('a service account with metrics access can scrape the expected series from a master and a node, but cannot read container logs', async () => {
   await cluster.kubectl('create serviceaccount scraper');
   const role = 'create clusterrole scraper --verb=get --resource=nodes/metrics --dry-run=client -o json';
   const { rules, ...named } = JSON.parse(await cluster.kubectl(role));
@@ -168,7 +168,7 @@ test('a service account with metrics access can scrape the series for rules and 
   expect([refused.code, refused.text]).toEqual([403, expect.stringContaining('may not get nodes/proxy')]);
 });
 
-test('the audit log contains the events that the policy selects, and no Secret data', async () => {
+test('the audit log records a request at the level that the policy sets, and contains no Secret data', async () => {
   await cluster.kubectl('create secret generic hidden --from-literal=password=hunter2');
   const events = await waitFor('audit events', async () => {
     const lines = readFileSync(join(folder, 'audit.log'), 'utf8').trim().split('\n');

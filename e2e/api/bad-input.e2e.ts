@@ -125,7 +125,7 @@ test('a stale resourceVersion gets 409 and leaves the object unchanged', async (
   expect((await send('GET', path)).body.data).toEqual({ a: '2' });
 });
 
-test('a name that is not DNS-1123 gets 422 with the field', async () => {
+test('a name that is not a valid DNS-1123 name gets 422 with metadata.name as the cause', async () => {
   const answer = await send('POST', configMaps, configMap('Not_A_Name'), json);
   expect(answer).toMatchObject({
     code: 422,

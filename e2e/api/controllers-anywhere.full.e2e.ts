@@ -59,7 +59,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('standalone controllers replace kube-controller-manager, and a second instance takes over', async () => {
+test('standalone controllers reconcile a Deployment, a Service and a namespace, and a standby instance takes over after SIGTERM', async () => {
   const first = await start('first');
   await waitFor('the first to lead', async () => said(first, 'loops start'), patienceMs);
   const second = await start('second');
@@ -96,7 +96,7 @@ test('standalone controllers replace kube-controller-manager, and a second insta
   await waitFor('garbage to go', async () => (await cluster.kubectl('get pods -o name')) === '', patienceMs);
 });
 
-test('no controller lacked a permission under its standard Kubernetes service account', () => {
+test('no controller logged a missing permission while running under its standard Kubernetes service account', () => {
   const missing = programs.flatMap((program) =>
     program.log().filter(({ msg }) => msg.includes('a permission is missing')),
   );

@@ -52,7 +52,7 @@ const shows = (command: string, text: string) =>
   waitFor(text, async () => (await cluster.kubectl(command)).includes(text));
 const refused = (name: string) => shows(`describe pod ${name}`, 'cannot allocate all claims');
 
-test('a DeviceTaintRule supports a dry run, evicts pods and blocks new pods', async () => {
+test('a DeviceTaintRule previews evictions with effect None, and with NoExecute evicts pods and blocks new ones until it is deleted', async () => {
   const rule = (effect: string) =>
     object('DeviceTaintRule', 'repair', { deviceSelector: { pool: 'tainted' }, taint: { key: 'repair', effect } });
   await apply(...driverOf('tainted', [{ devices: [{ name: 'd' }] }]), ...claiming('victim', 'tainted'));
@@ -68,7 +68,7 @@ test('a DeviceTaintRule supports a dry run, evicts pods and blocks new pods', as
   await scheduled('late');
 });
 
-test('partitions and shared devices are limited by their counters and capacity', async () => {
+test('two pods share one partition of a device, and a third stays pending because the capacity and counters are used up', async () => {
   const counters = { memory: { value: '8Gi' } };
   const partition = (name: string) => ({
     name,
@@ -85,7 +85,7 @@ test('partitions and shared devices are limited by their counters and capacity',
   await refused('third');
 });
 
-test('a pod is bound when the driver reports its device attached', async () => {
+test('a pod whose device has binding conditions is not bound until the driver reports the device attached', async () => {
   const devices = [{ name: 'd', bindingConditions: ['Attached'], bindingFailureConditions: ['Failed'] }];
   await apply(...driverOf('remote', [{ devices }]), ...claiming('waiting', 'remote'));
   await shows('describe pod waiting', 'BindingConditionsPending');
@@ -100,7 +100,7 @@ test('a pod is bound when the driver reports its device attached', async () => {
   await scheduled('waiting');
 });
 
-test('a DeviceClass provides an extended resource', async () => {
+test("a pod that requests a DeviceClass's extended resource is scheduled with a generated ResourceClaim", async () => {
   const resource = 'example.com/gpu';
   await apply(...driverOf('plain', [{ devices: [{ name: 'd' }] }], { extendedResourceName: resource }));
   await apply(podOf('classic', { limits: { [resource]: 1 } }));

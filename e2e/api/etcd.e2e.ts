@@ -54,7 +54,7 @@ test('a write that one master acknowledges is readable on the next master', asyn
   }
 });
 
-test('Kubernetes objects are readable, and a write is rejected with a pointer to kubectl', async () => {
+test('Kubernetes objects are readable, and a delete is rejected with advice to use kubectl', async () => {
   const key = { key: bytes('/registry/core/namespaces/default') };
   const { kvs } = await client(KV, 0).unary(KV.method.range, key);
   expect(JSON.parse(Buffer.from(kvs[0]!.value).toString())).toMatchObject({ kind: 'Namespace' });
@@ -74,7 +74,7 @@ test('lists all members, and every member reports the same leader', async () => 
   expect(new Set(leaders).size).toBe(1);
 });
 
-test('the HTTP endpoints for probes and Patroni accept the same certificates as gRPC', async () => {
+test('GET /health accepts an etcd client certificate, and rejects a cluster certificate without etcd access', async () => {
   const ask = async (
     path: string,
     { caFile, certFile, keyFile }: Pick<EtcdAccess, 'caFile' | 'certFile' | 'keyFile'>,

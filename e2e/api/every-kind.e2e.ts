@@ -120,7 +120,7 @@ async function kindsOf(chosen: (kind: string) => boolean): Promise<string[]> {
   return [...(await kindsByName())].filter(([, kind]) => chosen(kind)).map(([name]) => name);
 }
 
-test('there is an object of each kind', async () => {
+test('the cluster contains an object of every kind that can be read and updated', async () => {
   const kinds = await kindsByName();
   const names = Object.keys(await printed([...kinds.keys()]));
   expect([...kinds.values()].filter((kind) => !names.some((name) => name.startsWith(`${kind}/`)))).toEqual([]);
@@ -133,20 +133,26 @@ test.each(halves)('kubectl replace changes nothing: %s', async (_, chosen) => {
   expect(changes(before, await printed(kinds))).toEqual({});
 });
 
-test.each(halves)('server-side apply records the manager once and changes nothing else: %s', async (_, chosen) => {
-  const kinds = await kindsOf(chosen);
-  const before = await printed(kinds);
-  await giveBack('apply --server-side', before);
-  const applied = await printed(kinds);
-  expect(changes(content(before), content(applied))).toEqual({});
-  await giveBack('apply --server-side', applied);
-  expect(changes(applied, await printed(kinds))).toEqual({});
-});
+test.each(halves)(
+  'server-side apply changes no content, and a second apply does not even change the resource version: %s',
+  async (_, chosen) => {
+    const kinds = await kindsOf(chosen);
+    const before = await printed(kinds);
+    await giveBack('apply --server-side', before);
+    const applied = await printed(kinds);
+    expect(changes(content(before), content(applied))).toEqual({});
+    await giveBack('apply --server-side', applied);
+    expect(changes(applied, await printed(kinds))).toEqual({});
+  },
+);
 
 // Runs last, because the last-applied annotation that it leaves would appear as a change in the other tests.
-test.each(halves)('client-side apply adds its annotation and changes nothing else: %s', async (_, chosen) => {
-  const kinds = await kindsOf(chosen);
-  const before = await printed(kinds);
-  await giveBack('apply', before);
-  expect(changes(content(before), content(await printed(kinds)))).toEqual({});
-});
+test.each(halves)(
+  'client-side apply changes no content apart from its last-applied annotation: %s',
+  async (_, chosen) => {
+    const kinds = await kindsOf(chosen);
+    const before = await printed(kinds);
+    await giveBack('apply', before);
+    expect(changes(content(before), content(await printed(kinds)))).toEqual({});
+  },
+);

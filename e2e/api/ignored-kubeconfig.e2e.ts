@@ -19,14 +19,14 @@ beforeAll(() => {
   writeFileSync(staging, readFileSync(cluster.kubeconfig, 'utf8').replace(/https:\/\/[\d.:]+/, 'https://127.0.0.1:1'));
 });
 
-test('a script keeps using the local cluster, and gets a warning on standard error', async () => {
+test('without a terminal, a write goes to the local cluster and warns on standard error that KUBECONFIG names another', async () => {
   await cluster.kubectl('create configmap scripted');
   const { status, stdout, stderr } = inScript(staging, 'delete configmap scripted');
   expect(stderr).toContain(`KUBECONFIG names the cluster at https://127.0.0.1:1, but this command uses the cluster in`);
   expect({ status, stdout }).toEqual({ status: 0, stdout: 'configmap "scripted" deleted from default namespace\n' });
 });
 
-test('on a terminal, a write requires confirmation', async () => {
+test('when KUBECONFIG names another cluster, a write on a terminal requires confirmation', async () => {
   await cluster.kubectl('create configmap precious');
   expect(onTerminal('delete configmap precious', 'no\n').status).toBe(1);
   expect(onTerminal('kubectl delete configmap precious', '\n').status).toBe(1);
@@ -35,7 +35,7 @@ test('on a terminal, a write requires confirmation', async () => {
   expect(await exists('precious')).toBe(false);
 });
 
-test('on a terminal, a read only warns', () => {
+test('when KUBECONFIG names another cluster, a read on a terminal warns without asking for confirmation', () => {
   const { status, stdout } = onTerminal('get namespaces', '');
   expect(status).toBe(0);
   expect(stdout).toContain('warning: KUBECONFIG');
@@ -52,12 +52,12 @@ test('a KUBECONFIG that names another user of the same cluster causes a warning'
   expect(inScript(viewer, 'get namespaces').stderr).toContain('KUBECONFIG names another user of that cluster');
 });
 
-test("the cluster's own kubeconfig and an explicit --dir get no warning", () => {
+test("there is no warning if KUBECONFIG is the cluster's own kubeconfig, or if --dir is given", () => {
   expect(inScript(cluster.kubeconfig, 'get namespaces')).toMatchObject({ status: 0, stderr: '' });
   expect(inScript(staging, `get namespaces --dir ${cluster.dir}`)).toMatchObject({ status: 0, stderr: '' });
 });
 
-test("node list shows the local cluster's nodes, and on a terminal it only warns", async () => {
+test('when KUBECONFIG names another cluster, "node list" on a terminal warns and lists the local cluster\'s nodes without asking', async () => {
   const node = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'listed' }, spec: { unschedulable: true } };
   await cluster.kubectl('create -f -', JSON.stringify(node));
   onTestFinished(async () => void (await cluster.kubectl('delete node listed')));

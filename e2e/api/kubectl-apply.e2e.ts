@@ -40,7 +40,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     await cluster.kubectl(`create namespace ${namespace}`);
   });
 
-  test('server-side apply creates an object, and a repeated apply leaves it unchanged', async () => {
+  test('server-side apply creates an object, and a repeated apply does not change its generation', async () => {
     const first = await kubectl('apply --server-side -f -', manifest(1));
     expect(first).toContain('deployment.apps/web serverside-applied');
     const version = await kubectl('get deployment web -o jsonpath={.metadata.generation}');

@@ -48,7 +48,7 @@ describe.skipIf(!hasRelease(released))(`gRPC clients of ${released}`, () => {
   const call = (client: Any, method: string, request: object): Promise<Any> =>
     promisify(client[method].bind(client))(request);
 
-  test('list every kind', async () => {
+  test('can list every kind outside the v1beta1 APIs', async () => {
     let kinds = 0;
     for (const service of Object.keys(protos).filter((name) => !('format' in protos[name]!))) {
       if (service.includes('.v1beta1.')) continue;
@@ -61,7 +61,7 @@ describe.skipIf(!hasRelease(released))(`gRPC clients of ${released}`, () => {
     expect(kinds).toBeGreaterThan(50);
   });
 
-  test('read and patch an object without losing a field that they do not know', async () => {
+  test('can read and patch an object without losing a field that they do not know', async () => {
     const spec = { preventPodSchedulingIfMissing: true };
     const driver = { apiVersion: 'storage.k8s.io/v1', kind: 'CSIDriver', metadata: { name: 'a.test' }, spec };
     await cluster.kubectl('create -f -', JSON.stringify(driver));
@@ -75,7 +75,7 @@ describe.skipIf(!hasRelease(released))(`gRPC clients of ${released}`, () => {
     });
   });
 
-  test('create, watch, update and delete', async () => {
+  test('can create, watch, update and delete a ConfigMap', async () => {
     const core = connect('trimast.api.core.v1.CoreService');
     const key = { namespace: 'default', name: 'typed' };
     const created = await call(core, 'CreateConfigMap', { metadata: key, data: { a: '1' } });

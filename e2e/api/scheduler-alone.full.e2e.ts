@@ -38,7 +38,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('a standalone scheduler binds pending pods, and a second one takes over when it is killed', async () => {
+test('a standalone scheduler binds pending pods, and a second scheduler takes over when the first is killed', async () => {
   await cluster.kubectl('create deployment web --image=none --replicas=10');
   const first = await startOne();
   await cluster.kubectl('rollout status deployment/web --timeout=60s');

@@ -131,7 +131,7 @@ spec:
   expect([...counts.values()].map((pods) => pods.length)).toEqual([10, 10, 10]);
 });
 
-test('the example pod of docs/use/devices.md gets its device, and the next pod gets the device afterwards', async () => {
+test('the example pod in docs/use/devices.md gets the only matching device, and a second pod gets it once the first is deleted', async () => {
   const page = readFileSync(new URL('../../docs/use/devices.md', import.meta.url), 'utf8');
   const example = /```yaml\n(.*?)```/s.exec(page)![1]!;
   const { items } = await cluster.json<{ items: Node[] }>('get nodes');

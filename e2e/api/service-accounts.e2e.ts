@@ -80,7 +80,7 @@ async function shown(): Promise<Record<string, string>> {
   return Object.fromEntries(await Promise.all(ports.map(one)));
 }
 
-test('certificates are renewed while the cluster keeps running', async () => {
+test('"pki renew" replaces the certificates on all master and agent ports, and a running pod is not restarted', async () => {
   await cluster.kubectl('apply -f -', pod);
   await cluster.kubectl('wait --for=condition=Ready pod/robot --timeout=60s');
   const before = await shown();

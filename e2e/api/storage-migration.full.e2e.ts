@@ -19,7 +19,7 @@ const definition = (storage: string, ...others: string[]) =>
     },
   });
 
-test('after a migration, the old version of a custom resource can be removed', async () => {
+test("a CRD's old stored version can be removed only after a StorageVersionMigration", async () => {
   await cluster.kubectl('apply -f -', definition('v1'));
   await cluster.kubectl(`wait --for=condition=Established crd/${name} --timeout=30s`);
   await cluster.kubectl(

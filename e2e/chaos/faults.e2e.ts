@@ -150,7 +150,7 @@ function fill(file: string): void {
   expect(existsSync(file)).toBe(true);
 }
 
-test('rejects an unknown fault or an invalid duration before it injects any fault', async () => {
+test('rejects an unknown fault or an invalid duration with exit code 2', async () => {
   const wrong = await cluster.trimast('chaos', 'run', '--faults', 'kill,earthquake');
   expect(wrong.code).toBe(2);
   expect(wrong.stderr).toContain('there is no fault "earthquake". There are: kill, ');

@@ -88,8 +88,11 @@ test.skipIf('missing' in goPrograms)(
   },
 );
 
-test.skipIf('missing' in goPrograms)(`controller-runtime: an operator reconciles everything${why(goPrograms)}`, () => {
-  const result = results.get('operator');
-  expect(result).toMatchObject({ same: true, stillRunning: true });
-  expect(result!.acknowledged).toBeGreaterThan(fewest);
-});
+test.skipIf('missing' in goPrograms)(
+  `controller-runtime: an operator survives the leader kill and reconciles its objects to the expected state${why(goPrograms)}`,
+  () => {
+    const result = results.get('operator');
+    expect(result).toMatchObject({ same: true, stillRunning: true });
+    expect(result!.acknowledged).toBeGreaterThan(fewest);
+  },
+);

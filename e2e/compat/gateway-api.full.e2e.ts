@@ -55,7 +55,7 @@ async function dropCoreDns(): Promise<void> {
 }
 
 test(
-  `passes the core tests of ${gatewayApiVersion} that Traefik's own report passes`,
+  `passes all core HTTP and gRPC conformance tests of Gateway API ${gatewayApiVersion}`,
   async () => {
     const flags = {
       'test.run': '^TestConformance$',

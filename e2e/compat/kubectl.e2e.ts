@@ -191,7 +191,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     expect(await cluster.kubectl('version')).toContain('Server Version');
   });
 
-  test('server-side apply, cp, port-forward, drain, top and can-i work', async () => {
+  test('server-side apply, cp, port-forward, a dry run of drain, top and can-i work', async () => {
     const settings = JSON.stringify({
       apiVersion: 'v1',
       kind: 'ConfigMap',
@@ -219,7 +219,7 @@ describe.each([...kubectls])('kubectl 1.%s', (minor, binary) => {
     expect(await kubectl('auth can-i create pods')).toBe('yes\n');
   });
 
-  test('a deleted pod is replaced, and deleting the namespace removes its contents', async () => {
+  test('a pod of a Deployment can be deleted, and so can the namespace while it still contains workloads', async () => {
     const [pod] = (await kubectl('get pods -l app=web -o name')).trim().split('\n');
     expect(await kubectl(`delete ${pod}`)).toContain('deleted');
     await kubectl('rollout status deployment/web --timeout=60s');
@@ -466,7 +466,7 @@ spec:
     await kubectl('rollout', 'status', 'deployment/app', '--timeout=60s');
   });
 
-  test('auth and discovery commands work, and unsupported requests get clear errors', async () => {
+  test('auth and discovery commands work, and forbidden or invalid requests get clear errors', async () => {
     expect(await kubectl('auth', 'can-i', 'create', 'pods')).toBe('yes\n');
     expect((await attempt(['auth', 'can-i', 'create', 'pods', '--as=nobody'])).stdout).toBe('no\n');
     expect(await kubectl('auth', 'whoami')).toMatch(/Username +kubernetes-admin/);
@@ -480,7 +480,7 @@ spec:
     expect(await refusal('delete', 'namespace', 'kube-system')).toContain('this namespace may not be deleted');
   });
 
-  test('wait handles each kind of condition, and delete handles cascade modes and --force', async () => {
+  test('wait handles a condition, a JSONPath and a deletion, and delete handles --cascade=orphan, --cascade=foreground and --force', async () => {
     await kubectl('run', 'brief', ...busybox, ...shell(forever));
     expect(await kubectl('wait', 'pod/brief', '--for=condition=Ready', '--timeout=30s')).toBe(
       'pod/brief condition met\n',

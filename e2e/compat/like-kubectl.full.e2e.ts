@@ -130,7 +130,7 @@ describe('apply', () => {
     expect((await trimast('apply -f @maps.json', theirs)).stdout).toMatch(/^(\S+ unchanged\n){7}$/);
   });
 
-  test('unlike kubectl, reports "unchanged" whenever nothing changed, and merges one port number with two protocols', async () => {
+  test('unlike kubectl, reports "unchanged" for a reapplied pod, and keeps Service ports that differ only in protocol apart', async () => {
     expect(await trimast('apply -f @pod.json', ours)).toMatchObject({ code: 0, stdout: 'pod/twice unchanged\n' });
     for (const [file, names] of [
       ['dns-1', ['udp']],
@@ -201,7 +201,7 @@ describe('delete', () => {
     await expect.poll(counts, { timeout: 60_000 }).toEqual([count, count]);
   });
 
-  test('--grace-period=0 alone does not remove a pod that may still run', async () => {
+  test('--grace-period=0 without --force gives a bound pod a grace period of one second instead of removing it', async () => {
     const metadata = { name: 'bound' };
     const spec = { nodeName: 'worker-1', containers: [{ name: 'c', image: 'none' }] };
     for (const [run, namespace] of [
@@ -293,13 +293,13 @@ describe('reading', () => {
     expect(JSON.parse(stdout).metadata.resourceVersion).toMatch(/^\d+$/);
   });
 
-  test('get -o yaml gives the same values', async () => {
+  test('get -o yaml prints the same values as kubectl', async () => {
     const [mine, real] = await Promise.all([trimast, kubectl].map((run) => run('get cm,svc -o yaml', shared)));
     expect(readYaml(mine!.stdout)).toEqual(readYaml(real!.stdout));
     expect(mine!.stdout).toContain('kind: List');
   });
 
-  test('kubectl reads Unicode line separators back from get -o yaml', async () => {
+  test('kubectl can parse the Unicode line separators in the output of "trimast get -o yaml"', async () => {
     await trimast('apply -f @separators.json', shared);
     const { stdout } = await trimast('get cm separators -o yaml', shared);
     const read = await cluster.tryKubectl('label --local -f - a=b -o json'.split(' '), stdout);

@@ -24,7 +24,7 @@ interface RunningStore extends KillableStore {
 }
 
 test.skipIf(isMissing)(
-  `there is never more than one primary${isMissing ? ` (skipped: ${tools})` : ''}`,
+  `while masters and databases are killed, there is never more than one primary and no row is lost${isMissing ? ` (skipped: ${tools})` : ''}`,
   async () => {
     if (isMissing) return;
     const store = await (etcdBinary === undefined ? startMasters() : startMembers(etcdBinary));

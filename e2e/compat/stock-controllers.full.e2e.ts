@@ -69,14 +69,17 @@ test.skipIf(!folder)(`nodes become Ready, and a Deployment, StatefulSet, DaemonS
   expect(slices).toContain('endpointslice');
 });
 
-test.skipIf(!folder)(`deleting a namespace deletes its contents${why}`, async () => {
+test.skipIf(!folder)(`a namespace that contains a ConfigMap finishes deleting${why}`, async () => {
   await cluster.kubectl('create namespace n');
   await cluster.kubectl('-n n create configmap c --from-literal=a=b');
   await cluster.kubectl('delete namespace n --timeout=120s');
 });
 
-test.skipIf(!folder)(`both components keep running and log no serious errors${why}`, () => {
-  expect(stock.running()).toBe(true);
-  // Conflicts are normal during upstream's startup. Missing resources or permissions would be Trimast's fault.
-  expect(stock.errors().filter((line) => /panic|forbidden|not found|could not find|unknown/i.test(line))).toEqual([]);
-});
+test.skipIf(!folder)(
+  `kube-controller-manager and kube-scheduler keep running and log no panic, missing resource or missing permission${why}`,
+  () => {
+    expect(stock.running()).toBe(true);
+    // Conflicts are normal during upstream's startup. Missing resources or permissions would be Trimast's fault.
+    expect(stock.errors().filter((line) => /panic|forbidden|not found|could not find|unknown/i.test(line))).toEqual([]);
+  },
+);

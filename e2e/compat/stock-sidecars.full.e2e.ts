@@ -221,7 +221,7 @@ describe.skipIf(programs === undefined).each([
     );
   });
 
-  test('a volume is created, attached, staged, published, expanded, cloned, and torn down in reverse order', async () => {
+  test('a volume is created, attached, staged, published, expanded, cloned and snapshotted, then torn down in reverse order', async () => {
     const [data, copy, restored] = ['data', 'copy', 'restored'].map((name) => `${name}-${hasSidecars}`) as Names;
     await apply(claim(data, driver), pod(data, data));
     await kubectl(`wait --for=condition=Ready pod/${data} --timeout=180s`);

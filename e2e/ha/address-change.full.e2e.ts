@@ -105,7 +105,7 @@ test('a worker whose address changed is not Ready until set-address runs with a 
   await expectPodReachable('w1', 'm1');
 });
 
-test('set-address moves the only master and points its worker at the new address', async () => {
+test('set-address moves the only master to a new address, and set-address --master points the worker at it', async () => {
   const address = await renumber('m1', 41);
   expect(await stderrOf('m1', 'status')).toContain('trimast set-address');
   expect(await trimast('m1', 'set-address')).toContain(`--master ${address}`);
@@ -114,7 +114,7 @@ test('set-address moves the only master and points its worker at the new address
   await expectPodReachable('m1', 'w1');
 });
 
-test('one of three masters, also a worker, boots with another address and keeps its data', async () => {
+test('one of three masters, which also runs pods, reboots with another address and keeps its data after set-address', async () => {
   const line = joinLine(await trimast('m1', 'token', 'create', '--master')).filter((word) => word !== '--worker');
   await Promise.all(['m2', 'm3'].map((name) => trimast(name, ...line)));
   await reboot('m1', 51);
@@ -126,14 +126,14 @@ test('one of three masters, also a worker, boots with another address and keeps 
   await expectPodReachable('m1', 'w1');
 });
 
-test('set-address also moves a master that was admitted for a rebuild at its old address', async () => {
+test('set-address also moves a master that lost its data and began a rebuild under its old address', async () => {
   await reboot('m2', 52, `rm -r ${data}`);
   await until(() => shell('m2', `cat ${data}/REBUILD`), /"fill"/);
   await trimast('m2', 'set-address');
   expect(await trimast('m3', 'member', 'list')).toContain(addressOf(52));
 });
 
-test('a master that moved and missed writes and an election is rebuilt once a quorum agrees', async () => {
+test('a master that changed address and missed writes and an election is rebuilt after set-address, once a quorum agrees', async () => {
   await renumber('m3', 53);
   await until(() => trimast('m1', 'token', 'create'), /token/);
   await machines.get('m2').powerOff();

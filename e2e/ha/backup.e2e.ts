@@ -40,7 +40,7 @@ afterAll(async () => {
   rmSync(outside, { recursive: true, force: true });
 });
 
-test('a backup contains every acknowledged write, and a flipped bit is detected and reported', async () => {
+test('a backup restores the ConfigMaps and Secrets into a new cluster, and "backup verify" detects a flipped bit', async () => {
   await cluster.kubectl('create configmap kept-2');
   await cluster.kubectl('create secret generic kept --from-literal=a=hush');
   const file = join(outside, await create('--to', outside));
@@ -69,7 +69,7 @@ test('a backup contains every acknowledged write, and a flipped bit is detected 
   expect([damaged.code, damaged.stderr]).toEqual([1, expect.stringContaining('chunk 0 fails its checksum')]);
 });
 
-test('a restore in place is refused while masters run, and moves data aside', async () => {
+test('a restore in place is refused while masters run or without --replace, and otherwise returns to the state of the backup', async () => {
   const file = join(outside, await create('--to', outside, '--compression', 'gzip'));
   await cluster.kubectl('create configmap kept-too-late');
   const refused = await cluster.trimast('backup', 'restore', file);
@@ -82,7 +82,7 @@ test('a restore in place is refused while masters run, and moves data aside', as
   expect(await names(cluster)).toEqual(['configmap/kept-1', 'configmap/kept-2']);
 });
 
-test('writes and verifies backups in S3-compatible storage', async () => {
+test('writes and verifies a backup in S3-compatible storage, and reports a wrong secret key', async () => {
   Object.assign(process.env, s3.environment);
   const name = await create('--to', 's3://bucket/some/where');
   expect([...s3.objects.keys()]).toEqual([`bucket/some/where/${name}`]);

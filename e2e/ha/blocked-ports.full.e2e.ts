@@ -66,7 +66,7 @@ describe.each(['raft', 'grpc', 'api', 'etcd and lifeline'])(
   { timeout: 2 * (blockedMs + healTimeoutMs) },
   (port) => {
     test.concurrent.each(cases)(
-      'blocked $direction on $count of three masters',
+      'blocked $direction on $count of three masters: the cluster recovers, sets no data aside and loses no acknowledged write',
       async ({ cluster, count, direction }) => {
         const blocked = (await healthy(cluster)).slice(0, count);
         const prefix = port.replaceAll(' ', '-');

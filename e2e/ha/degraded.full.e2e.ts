@@ -48,7 +48,7 @@ test('a leader behind an MTU black hole steps down and becomes not ready, and th
   await waitFor('a write through the former leader', () => write(leader), 60_000);
 });
 
-test('two masters with slow disks elect a leader, and status names the disks', async () => {
+test('after the leader is killed, two masters with slow disks accept writes again, and status reports a slow disk', async () => {
   const leader = await cluster.leader();
   const follower = await followerOf(leader);
   for (const master of target.masters) await target.disk(master, { type: 'slow', syncMs: 250 });

@@ -119,7 +119,9 @@ async function awaitPodLimit(prefix: string): Promise<void> {
   await waitFor(`${prefix} to reach the limit of Pending pods`, look, timeout);
 }
 
-test('masters survive each field at its maximum', { timeout }, async () => {
+test('masters survive each integer field of a workload at the largest value that the API accepts', {
+  timeout,
+}, async () => {
   await create(workload('Deployment', 'target'));
   const cases = Object.keys(workloadKinds).flatMap((kind) =>
     integerFields(kind).map((path, index) => ({
@@ -147,7 +149,7 @@ test('masters survive each field at its maximum', { timeout }, async () => {
     await awaitPodLimit(kind === 'HorizontalPodAutoscaler' ? 'target' : name);
 });
 
-test('masters survive combinations of maximum values that multiply', { timeout }, async () => {
+test('masters survive a parallel StatefulSet and an indexed Job of the largest size', { timeout }, async () => {
   await create(workload('StatefulSet', 'parallel', { replicas: maxInt32, podManagementPolicy: 'Parallel' }));
   const successPolicy = { rules: [{ succeededIndexes: `0-${maxInt32 - 1}` }] };
   await create(
@@ -162,7 +164,7 @@ test('masters survive combinations of maximum values that multiply', { timeout }
   await awaitPodLimit('indexed');
 });
 
-test('all the workloads can be deleted with their pods', { timeout }, async () => {
+test('the workloads of the previous tests can be deleted with their pods', { timeout }, async () => {
   const owners = Object.values(workloadKinds).toReversed();
   for (const resource of owners)
     await client.deleteCollection(resource, { namespace, propagationPolicy: 'Background', gracePeriodSeconds: 0 });

@@ -73,7 +73,7 @@ test('after losing two of three disks, no object or container is lost and three 
   expect(await containers()).toEqual(before.containers);
 });
 
-test('a stale disk is rejected, and the cluster recovers from a second loss of two disks and from a full restart', async () => {
+test('a master with data from before the recovery refuses to start, and the cluster survives a second loss of two disks and a full restart', async () => {
   await cluster.must('kill', 'master-2');
   rmSync(data('master-2'), { recursive: true });
   cpSync(saved, data('master-2'), { recursive: true });

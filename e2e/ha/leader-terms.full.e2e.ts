@@ -21,7 +21,7 @@ async function changeLeader(round: number): Promise<void> {
   await cluster.kubectl('rollout status deployment load');
 }
 
-test('the heaps of the masters do not grow with the number of terms', { timeout: 600_000 }, async () => {
+test('the heaps of the masters grow by less than 20 MiB over ten leader changes', { timeout: 600_000 }, async () => {
   await upWithLiveHeap(cluster, '--masters', '3', '--workers', '0', '--hollow', '20');
   await cluster.kubectl(`create deployment load --image busybox --replicas ${pods}`);
   await cluster.kubectl('rollout status deployment load');

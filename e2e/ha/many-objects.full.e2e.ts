@@ -83,7 +83,7 @@ afterAll(async () => {
   masters?.removeCgroups();
 });
 
-test('creates are refused with the reason before memory runs out', { timeout }, async () => {
+test('creates are refused with advice to add memory before any master runs out of it', { timeout }, async () => {
   let refusal: string | undefined;
   const fill = async () => {
     while (refusal === undefined && masters.areAlive)
@@ -97,7 +97,9 @@ test('creates are refused with the reason before memory runs out', { timeout }, 
   expect(refusal).toContain('give the masters more memory');
 });
 
-test('with the store full, a follower takes over and nodes keep renewing their Leases', { timeout }, async () => {
+test('with the store full, nodes keep renewing their Leases after the leader restarts, and creates are still refused', {
+  timeout,
+}, async () => {
   await masters.restart((await cluster.leader()).name);
   const renewals = async () =>
     (await client.list<Lease>(resources.leases, { namespace: 'kube-node-lease' })).items.map(
@@ -110,7 +112,9 @@ test('with the store full, a follower takes over and nodes keep renewing their L
   masters.expectAllAlive();
 });
 
-test('pods, finalizers and namespaces can be deleted, and then creates resume', { timeout }, async () => {
+test('with the store full, pods, finalizers and namespaces can be deleted, and creates then succeed again', {
+  timeout,
+}, async () => {
   await cluster.kubectl('delete configmap held --wait=false');
   await cluster.kubectl('scale deployment web --replicas=3');
   await cluster.kubectl('delete deployment web --cascade=foreground --wait=false');

@@ -216,7 +216,7 @@ test('acknowledged writes survive a stopped master, a lost disk and a power fail
   expect(await runningContainers()).toEqual(containers);
 });
 
-test('two of three masters that restart with empty disks do not start an empty cluster, and no data is lost', async () => {
+test('two of three masters that restart with empty disks do not start an empty cluster, and "trimast recover" restores the data', async () => {
   const containers = await runningContainers();
   const [one, two, three] = await written();
   await cluster.must('kill', 'all-masters');

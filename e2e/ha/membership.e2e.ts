@@ -63,7 +63,7 @@ test('a dead master whose disk is gone is replaced in one step by a master with 
   expect(now).toHaveLength(3);
 });
 
-test('a change that would break the quorum is refused with the reason', async () => {
+test('a removal that would break the quorum, and an addition under a name in use, are refused with the reason', async () => {
   const masters = await list();
   const [down, other] = masters.filter(({ role }) => role === 'voter');
   await cluster.must('kill', down!.name);

@@ -48,7 +48,7 @@ test('writes are refused before memory runs out', async () => {
   masters.expectAllAlive();
 });
 
-test('deletions free space, and a follower that missed many large writes catches up', {
+test('after deletions, large writes succeed again, and a follower that missed 200 MiB of them catches up', {
   timeout: 400_000,
 }, async () => {
   for (let index = 60; index < 85; index++) await client.delete(resources.configMaps, keyOf(index));
@@ -70,7 +70,7 @@ test('deletions free space, and a follower that missed many large writes catches
   masters.expectAllAlive();
 });
 
-test('masters whose store exceeds storeQuotaBytes start, serve reads and refuse writes', async () => {
+test('masters whose store exceeds storeQuotaBytes start, refuse creates and accept deletes', async () => {
   for (const { configFile } of masters.services)
     writeFileSync(
       configFile,

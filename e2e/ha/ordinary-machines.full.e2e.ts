@@ -101,36 +101,40 @@ test('doctor reports the slow disks, the network latency and the firewall, but n
   }
 });
 
-test.for(names)('the Service keeps serving and scales while %s has no power', { timeout: 600_000 }, async (name) => {
-  const lost = machines.get(name);
-  const others = machines.machines.filter((machine) => machine !== lost);
-  const survivor = others[0]!;
-  const before = await Promise.all(others.map(clientResults));
-  const startedMs = performance.now();
-  // Unplugs the network first. Otherwise the kernel would close the killed processes' connections.
-  await lost.unplug();
-  await lost.powerOff();
-  await delays.get(lost)!.remove();
-  delays.delete(lost);
+test.for(names)(
+  'while %s has no power, the Deployment scales and only a few requests to its Service fail',
+  { timeout: 600_000 },
+  async (name) => {
+    const lost = machines.get(name);
+    const others = machines.machines.filter((machine) => machine !== lost);
+    const survivor = others[0]!;
+    const before = await Promise.all(others.map(clientResults));
+    const startedMs = performance.now();
+    // Unplugs the network first. Otherwise the kernel would close the killed processes' connections.
+    await lost.unplug();
+    await lost.powerOff();
+    await delays.get(lost)!.remove();
+    delays.delete(lost);
 
-  await expect.poll(() => survivor.must('trimast', 'get', 'node', name), slowly).toContain('NotReady');
-  await scale(survivor, 5 + 2 * names.indexOf(name));
-  const scaledSeconds = Math.round((performance.now() - startedMs) / 1000);
-  await waitUntilServed(others);
+    await expect.poll(() => survivor.must('trimast', 'get', 'node', name), slowly).toContain('NotReady');
+    await scale(survivor, 5 + 2 * names.indexOf(name));
+    const scaledSeconds = Math.round((performance.now() - startedMs) / 1000);
+    await waitUntilServed(others);
 
-  await lost.powerOn();
-  await constrain(lost);
-  await expect
-    .poll(() => lost.must('trimast', 'doctor'), slowly)
-    .toContain('there is a leader, and 6 members reported');
-  await waitUntilServed(machines.machines);
-  expect(await lost.must('find', '/var/lib/trimast', '-maxdepth', '2', '-name', 'corrupt-*')).toBe('');
-  for (const [index, machine] of others.entries()) {
-    const results = (await clientResults(machine)).slice(before[index]!.length);
-    const failed = results.filter((result) => result === 'failed').length;
-    console.log(
-      `${name} off: scaled after ${scaledSeconds} s; ${failed} of ${results.length} requests from ${machine.name} failed`,
-    );
-    expect.soft(failed, results.join(' ')).toBeLessThanOrEqual(maxFailedRequests);
-  }
-});
+    await lost.powerOn();
+    await constrain(lost);
+    await expect
+      .poll(() => lost.must('trimast', 'doctor'), slowly)
+      .toContain('there is a leader, and 6 members reported');
+    await waitUntilServed(machines.machines);
+    expect(await lost.must('find', '/var/lib/trimast', '-maxdepth', '2', '-name', 'corrupt-*')).toBe('');
+    for (const [index, machine] of others.entries()) {
+      const results = (await clientResults(machine)).slice(before[index]!.length);
+      const failed = results.filter((result) => result === 'failed').length;
+      console.log(
+        `${name} off: scaled after ${scaledSeconds} s; ${failed} of ${results.length} requests from ${machine.name} failed`,
+      );
+      expect.soft(failed, results.join(' ')).toBeLessThanOrEqual(maxFailedRequests);
+    }
+  },
+);

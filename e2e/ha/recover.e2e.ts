@@ -36,7 +36,7 @@ test('recovery is refused while a quorum is running or could be started', async 
   await cluster.up();
 });
 
-test('recovery from the last disk keeps the data and advances the revision, and a dry run changes nothing', async () => {
+test('recovery from the last disk offers a dry run, requires --yes, keeps the data and advances the revision', async () => {
   const before = await revisionOf(cluster);
   await cluster.must('kill', 'master-2');
   await cluster.must('kill', 'master-3');
@@ -59,7 +59,7 @@ test('recovery from the last disk keeps the data and advances the revision, and 
   expect(masters.map((master) => master.state)).toEqual(['running', 'running', 'running']);
 });
 
-test('a master with a disk from before the recovery refuses to start and says what to do', async () => {
+test('a master with a disk from before the recovery refuses to start, and rejoins once its data is removed', async () => {
   await cluster.must('kill', 'master-2');
   rmSync(data('master-2'), { recursive: true });
   cpSync(saved, data('master-2'), { recursive: true });

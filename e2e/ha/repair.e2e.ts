@@ -95,7 +95,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('a master that lost its disk rejoins as a learner and votes again', async () => {
+test('a master that lost its disk is rebuilt and votes again', async () => {
   const master = await follower();
   const mark = logOf(master).length;
   await cluster.must('kill', master);
@@ -145,7 +145,7 @@ test('a running master with a flipped bit in a table is rebuilt', async () => {
   expect((await masters()).find(({ name }) => name === master)!.pid).toBe(before.pid);
 });
 
-test('a master with flipped bits in its on-disk values restarts and serves the correct values', async () => {
+test('a master with flipped bits in its values file reloads its state in the same process and serves the correct values', async () => {
   const client = connect(cluster.kubeconfig);
   const value = 'x'.repeat(12_000);
   const metadata = (n: number) => ({ name: `on-disk-${n}`, namespace: 'default' });
@@ -178,7 +178,7 @@ test('a master with flipped bits in its on-disk values restarts and serves the c
   );
 });
 
-test('a running master detects a flipped bit in its snapshot, and receives a snapshot from a peer', async () => {
+test('a running master with a flipped bit in its snapshot is rebuilt and serves the correct value', async () => {
   const client = connect(cluster.kubeconfig);
   const value = 'x'.repeat(1_000_000);
   const snapshots = (master: string) => readdirSync(data(master)).filter((name) => /^snapshot-\d+-\d+$/.test(name));

@@ -200,7 +200,7 @@ test('a removed master is rejected by the API, Raft and agents, and a new master
   await raftSays('welcome', ports.identity(name));
 });
 
-test('revoked users and a removed node stay rejected after a CA replacement, the node until it gets a new certificate', async () => {
+test('revoked users stay rejected after a CA replacement, and so does a removed node until it gets a new certificate', async () => {
   const identity = ports.identity('worker-1');
   expect((await cluster.trimast('node', 'remove', 'worker-1')).stderr).toContain('is Ready');
   await cluster.must('node', 'remove', 'worker-1', '--force');

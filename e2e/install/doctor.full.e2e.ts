@@ -66,14 +66,14 @@ test('reports closed ports, and the printed commands open them', async () => {
   await sh('m2', 'iptables -P INPUT ACCEPT; iptables -F INPUT');
 });
 
-test('a FORWARD policy that the agent may not edit shows in an event and in net explain', async () => {
+test('a FORWARD policy of DROP that the agent may not change is reported in an event and by "net explain"', async () => {
   await expect.poll(() => output('net', 'explain', 'db:80'), slowly).toContain('It arrives.');
   await sh('m2', 'iptables -P FORWARD DROP');
   expect(await output('net', 'explain', 'db:80')).toMatch(/firewall of node m2: DROPPED[\s\S]*It does not arrive/);
   await expect.poll(() => output('get', 'events', '-A'), slowly).toContain('HostFirewall');
 });
 
-test('without a leader, the checks run and the bundle is complete and holds no secrets', async () => {
+test('without a leader, doctor still runs its checks, and its support bundle is complete and holds no secrets', async () => {
   for (const name of ['m1', 'm2']) await sh(name, 'iptables -I INPUT -p tcp --dport 6445 -j DROP');
   await expect.poll(() => output('doctor'), slowly).toContain('no master that answers knows a leader');
   const stdout = await output('doctor', '--bundle', '/root/bundle.tar.gz');
