@@ -73,7 +73,7 @@ function startProbe(master: string, intervalMs: number): WriteProbe {
 
 /** Starts a probe on a follower, and waits until `warmUpWrites` writes have been acknowledged within one term. */
 async function warmUp(target: ClusterTarget): Promise<{ leader: string; term: number; probe: WriteProbe }> {
-  return until('writes without an election', async () => {
+  return until('a warm-up without an election', async () => {
     const { leader, follower, term } = await stableRoles(target);
     const probe = startProbe(follower, probeIntervalMs);
     await until('acknowledged writes', async () => probe.acknowledged.length >= warmUpWrites);
@@ -121,7 +121,7 @@ async function measureFailover(target: ClusterTarget, fault: LeaderFault): Promi
 async function checkWrites(): Promise<void> {
   const client = connect(cluster.kubeconfig);
   const list = () => client.list(resources.configMaps, { namespace: 'default' });
-  const { items } = await until('the list of writes', list).finally(() => client.close());
+  const { items } = await until('a successful list of the written ConfigMaps', list).finally(() => client.close());
   const present = new Set(items.map((item) => item.metadata?.name));
   const acknowledged = probes.flatMap((probe) => probe.acknowledged);
   const lost = acknowledged.filter(({ name }) => !present.has(name)).length;
@@ -130,7 +130,7 @@ async function checkWrites(): Promise<void> {
 
 async function measure(target: ClusterTarget): Promise<void> {
   const reason = target.unavailable('delay') ?? target.unavailable('disk-slow');
-  if (reason !== undefined) throw new Error(`the cluster cannot be slowed down: ${reason}`);
+  if (reason !== undefined) throw new Error(`cannot simulate slow disks and links: ${reason}`);
   await target.loadShim(async () => void (await stableRoles(target)));
   for (const master of target.masters) {
     await target.disk(master, { type: 'slow', syncMs: fsyncMs });

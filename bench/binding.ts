@@ -77,7 +77,7 @@ async function waitForEvents(client: ApiClient, signal: AbortSignal): Promise<vo
   const selection = { resource: resources.events, namespace: 'default', fieldSelector: 'reason=Scheduled' };
   const informer = new Informer({ client, ...selection, logger: silentLogger });
   void informer.run(signal);
-  await waitFor('an event of each pod', async () => informer.size >= pods, 60_000);
+  await waitFor('the Scheduled event of every pod', async () => informer.size >= pods, 60_000);
 }
 
 /**

@@ -103,8 +103,11 @@ try {
   }
   const killed = await killing;
   const verdict = await churn.end();
-  await waitFor('nothing is left on the worker', async () => (await runtime.list()).sandboxes.length === 0).catch(
-    async () => problems.push(`left on the worker: ${JSON.stringify((await runtime.list()).sandboxes)}`),
+  await waitFor(
+    'all sandboxes on the worker to be removed',
+    async () => (await runtime.list()).sandboxes.length === 0,
+  ).catch(async () =>
+    problems.push(`sandboxes remain on the worker: ${JSON.stringify((await runtime.list()).sandboxes)}`),
   );
   abort.abort();
   runtime.close();

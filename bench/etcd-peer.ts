@@ -47,7 +47,7 @@ export class EtcdPeer {
     const args = ['-endpoints', endpoints, '-rate', String(writesPerSecond), '-kill-pid', pids[leader]!];
     const told = (await run(this.#gap, args)).stdout;
     const gap = /gap (\d+(?:\.\d+)?) ms/.exec(told)?.[1];
-    if (gap === undefined) throw new Error(`${this.#gap} printed no gap:\n${told}`);
+    if (gap === undefined) throw new Error(`${this.#gap} did not print "gap N ms":\n${told}`);
     return Number(gap);
   }
 

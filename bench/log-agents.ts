@@ -93,7 +93,9 @@ function checkContent({ first }: OtlpCounter): void {
   const resource = logs!.resource!.attributes.map(({ key }) => key);
   const record = logs!.scopeLogs[0]!.logRecords[0]!.attributes.map(({ key }) => key);
   if (!resource.includes('k8s.pod.name') || !record.includes('number'))
-    throw new Error(`not parsed: resource ${resource}, record ${record}`);
+    throw new Error(
+      `the agent did not add k8s.pod.name or did not parse the JSON: the resource attributes are [${resource}] and the record attributes are [${record}]`,
+    );
 }
 
 const median = (values: readonly number[]) => values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)]!;

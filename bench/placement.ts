@@ -24,7 +24,8 @@ import { reordered } from '../src/scheduler/placement/scenario.ts';
 import { scenarios } from '../src/scheduler/placement/scenarios.ts';
 
 const [kubeconfig, rounds = '3', word = ''] = process.argv.slice(2);
-if (!kubeconfig) throw new Error('no kubeconfig given; usage: ./trimast bench placement KUBECONFIG [ROUNDS]');
+if (!kubeconfig)
+  throw new Error('the KUBECONFIG argument is missing; usage: ./trimast bench placement KUBECONFIG [ROUNDS] [WORD]');
 const fixture = new URL('../src/scheduler/placement/kube-scheduler.json', import.meta.url);
 const namespace = 'default';
 /**

@@ -139,7 +139,7 @@ proxy.stop();
 nftables.stop();
 rmSync(folder, { recursive: true });
 if (refused > 0) {
-  console.error(`${refused} changes were refused by nft`);
+  console.error(`nft rejected ${refused} rule changes`);
   process.exit(1);
 }
 process.exit(0);

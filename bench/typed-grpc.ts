@@ -155,7 +155,8 @@ async function create(
       stream.on('trailers', (trailers) => (status = trailers['grpc-status']));
       stream.resume();
       await once(stream, 'close');
-      if (String(status) !== (form === 'rest' ? '201' : '0')) throw new Error(`${form}: create ended with ${status}`);
+      if (String(status) !== (form === 'rest' ? '201' : '0'))
+        throw new Error(`${form}: a create request failed with status ${status}`);
     }
   };
   await Promise.all(Array.from({ length: underWay }, client));
@@ -173,7 +174,7 @@ async function createMany(session: ClientHttp2Session, run: string, count: numbe
   };
   const created = piecesOf('together', (answer) => {
     // A successful response starts with protobuf field 1, the name. A failure has field 6 instead.
-    if (answer[0] !== 0x0a) throw new Error(`stream: create was refused: ${answer}`);
+    if (answer[0] !== 0x0a) throw new Error(`a streamed create request was rejected: ${answer}`);
     answered++;
     send();
   });

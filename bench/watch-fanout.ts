@@ -169,7 +169,7 @@ async function measure(api: Interface, leader: Member, replica: Member): Promise
       new Promise((resolve, reject) => {
         stream.once('data', () => resolve());
         stream.once('error', reject);
-        stream.once('end', () => reject(new Error('a watch ended')));
+        stream.once('end', () => reject(new Error('a watch closed before it was established')));
       }),
     );
     stream.on('data', (chunk: Buffer) => {

@@ -24,12 +24,13 @@ export function readSettings(): Settings {
     },
   });
   const number = (name: keyof typeof values) => {
-    if (!/^\d+(\.\d+)?$/.test(values[name])) throw new Error(`--${name} ${values[name]}: expected a number`);
+    if (!/^\d+(\.\d+)?$/.test(values[name]))
+      throw new Error(`--${name} must be a non-negative number, not "${values[name]}"`);
     return Number(values[name]);
   };
   const faults = values.faults.split(',').map((name) => {
     const fault = leaderFaults.find((one) => one === name);
-    if (!fault) throw new Error(`--faults ${name}: expected any of ${leaderFaults.join(', ')}`);
+    if (!fault) throw new Error(`--faults lists the unknown fault "${name}": choose from ${leaderFaults.join(', ')}`);
     return fault;
   });
   return {

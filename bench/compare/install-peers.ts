@@ -21,7 +21,10 @@ export interface Peers {
 
 export function installPeers(): Peers {
   const kubernetes = installConda('kubernetes-server', peerVersions.kubernetes);
-  if (!kubernetes || !installGo()) throw new Error('the peers need micromamba, or Go and conda on PATH');
+  if (!kubernetes || !installGo())
+    throw new Error(
+      'cannot install Kubernetes and Go for the comparison: micromamba, mamba or conda must be on PATH and able to reach conda-forge',
+    );
   const kwok = build('kwok', 'sigs.k8s.io/kwok/cmd/kwok', (prefix) => [
     ['sh', '-c', 'cd "$0" && ln -s "$(go list -m -f {{.Dir}} sigs.k8s.io/kwok)/kustomize/stage" stages', prefix],
   ]);

@@ -27,7 +27,8 @@ const unary: OpenClient = (port, tls, onReply) => {
     send() {
       const stream = connection.request(headers(unaryPath));
       stream.on('trailers', (trailers) => {
-        if (trailers['grpc-status'] !== '0') throw new Error(`a call ended with status ${trailers['grpc-status']}`);
+        if (trailers['grpc-status'] !== '0')
+          throw new Error(`a unary call failed with gRPC status ${trailers['grpc-status']}`);
         onReply();
       });
       stream.resume().end(framed(request));

@@ -53,7 +53,7 @@ export class BarePods {
     const sandbox = items.find(({ metadata }) => metadata?.name === podName);
     const { containers } = await client.unary(method.listContainers, { filter: { podSandboxId: sandbox?.id ?? '' } });
     const [container] = containers;
-    if (!sandbox || !container) throw new Error(`containerd at ${socket} runs no pod "${podName}"`);
+    if (!sandbox || !container) throw new Error(`containerd at ${socket} has no pod "${podName}" with a container`);
     const sandboxStatus = await client.unary(method.podSandboxStatus, { podSandboxId: sandbox.id, verbose: true });
     const containerStatus = await client.unary(method.containerStatus, { containerId: container.id, verbose: true });
     const options = { ignoreUnknownFields: true };

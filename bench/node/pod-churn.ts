@@ -94,7 +94,7 @@ export class PodChurn {
     if (status?.restartCount) this.#problem(`${name} was restarted ${status.restartCount} times`);
     if (status?.containerID) {
       followed.container ??= status.containerID;
-      if (followed.container !== status.containerID) this.#problem(`${name} has a second container`);
+      if (followed.container !== status.containerID) this.#problem(`the container of ${name} was replaced`);
     }
     if (followed.stage === 'created' && pod.status?.phase === 'Running') {
       this.#startsMs.push(performance.now() - followed.sinceMs);
@@ -105,7 +105,9 @@ export class PodChurn {
     if (followed.stage === 'deleted' || followed.stage === 'ended') return;
     const code = status?.state?.terminated?.exitCode;
     if (followed.kind === 'runs')
-      this.#problem(`${name} has ended: ${pod.status.reason ?? pod.status.phase} ${pod.status.message ?? ''}`);
+      this.#problem(
+        `${name} terminated although it should run until it is deleted: ${pod.status.reason ?? pod.status.phase} ${pod.status.message ?? ''}`,
+      );
     else if (code !== exitCode) this.#problem(`${name} is reported with exit code ${code}, not ${exitCode}`);
     this.#enter(followed, 'ended');
     this.#track(this.#delete(name, followed));
@@ -116,7 +118,8 @@ export class PodChurn {
     const followed = this.#pods.get(name);
     this.#early.delete(name);
     if (!followed) return;
-    if (followed.stage !== 'deleted') this.#problem(`${name} disappeared without being deleted (${followed.stage})`);
+    if (followed.stage !== 'deleted')
+      this.#problem(`${name} disappeared in stage "${followed.stage}", although the benchmark had not deleted it`);
     this.#pods.delete(name);
     this.#gone++;
   }
@@ -129,7 +132,7 @@ export class PodChurn {
     const nowMs = performance.now();
     for (const [name, { stage, sinceMs, kind }] of this.#pods) {
       if (nowMs - sinceMs < stageLimitMs || (stage === 'running' && kind === 'runs')) continue;
-      this.#problem(`${name} has been "${stage}" for ${Math.round((nowMs - sinceMs) / 1_000)} s`);
+      this.#problem(`${name} has been stuck in stage "${stage}" for ${Math.round((nowMs - sinceMs) / 1_000)} s`);
       this.#pods.delete(name);
       this.#track(this.#tell(name));
     }
@@ -171,7 +174,7 @@ export class PodChurn {
         return await call();
       } catch (error) {
         if (performance.now() > deadlineMs) {
-          this.#problem(`${what} was refused for ${stageLimitMs} ms: ${String(error)}`);
+          this.#problem(`${what} still failed after ${stageLimitMs} ms of retries: ${String(error)}`);
           return undefined;
         }
         await sleep(retryMs);

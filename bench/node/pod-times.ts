@@ -62,7 +62,7 @@ export class PodWatch {
     let { resourceVersion } = options;
     while (!signal.aborted) {
       for await (const event of client.watch<Pod>(resources.pods, { ...options, resourceVersion, signal })) {
-        if (event.type === 'ERROR') throw new Error(`the watch of pods has ended: ${JSON.stringify(event.object)}`);
+        if (event.type === 'ERROR') throw new Error(`the pod watch returned an error: ${JSON.stringify(event.object)}`);
         resourceVersion = event.object.metadata?.resourceVersion;
         if (event.type === 'BOOKMARK') continue;
         this.#note(event.object as Pod, event.type === 'DELETED');

@@ -57,7 +57,9 @@ async function fanOutMs(client: HttpClient): Promise<number[]> {
   let seen = Promise.withResolvers<void>();
   await inParallel(watchers, 16, async () => {
     const stream = await client.transport.stream({ method: 'GET', path });
-    stream.on('error', (error) => seen.reject(error)).on('end', () => seen.reject(new Error('a watch ended')));
+    stream
+      .on('error', (error) => seen.reject(error))
+      .on('end', () => seen.reject(new Error('a watch closed before the measurement finished')));
     stream.on('data', (chunk: Buffer) => {
       if (chunk.at(-1) === newline && delaysMs.push(performance.now() - startMs) % watchers === 0) seen.resolve();
     });

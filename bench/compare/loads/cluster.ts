@@ -117,7 +117,7 @@ async function bindMs(access: ClusterAccess): Promise<number> {
     const selection = { namespace, fieldSelector: `metadata.name=${name}`, resourceVersion };
     for await (const event of client.watch<Pod>(resources.pods, selection))
       if (event.type === 'MODIFIED' && event.object.spec?.nodeName) return;
-    throw new Error(`the watch of pod ${name} ended before its binding`);
+    throw new Error(`the watch of pod ${name} closed before the pod was bound`);
   };
   return elapsedMs(bind).finally(() => client.close());
 }

@@ -40,7 +40,7 @@ export async function loadStore(store: RunningStore, benchmark: string, note: No
     const found = /Requests\/sec:\s+([\d.]+)/.exec(stdout)?.[1];
     const errors = stdout.split('Error distribution:')[1] ?? '';
     for (const [, count] of errors.matchAll(/^\s*\[(\d+)\]/gm)) failures += Number(count);
-    if (!found) throw new Error(`the load failed:\n${stdout.slice(-2_000)}`);
+    if (!found) throw new Error(`etcd's load generator printed no request rate:\n${stdout.slice(-2_000)}`);
     return Number(found);
   };
   await findLeader(store);
@@ -80,7 +80,8 @@ async function outageMs(store: RunningStore, signal: 'SIGSTOP' | 'SIGKILL'): Pro
     const startMs = performance.now();
     return await new Promise<number>((resolve, reject) => {
       timer = setInterval(() => {
-        if (performance.now() - startMs > outageLimitMs) reject(new Error(`no write within ${outageLimitMs} ms`));
+        if (performance.now() - startMs > outageLimitMs)
+          reject(new Error(`no write was acknowledged within ${outageLimitMs} ms of the leader's failure`));
         // Failed writes are expected during the outage.
         write().then(
           () => resolve(performance.now() - startMs),
