@@ -15,7 +15,7 @@ export type TimedCell = (nowMs: number) => Cell;
 export interface Column {
   readonly name: string;
   readonly type: 'string' | 'integer' | 'number' | 'boolean' | 'date';
-  /** `name` for the object's name, else empty. */
+  /** The OpenAPI format of the cells. Built-in kinds set it only for the object's name, to `name`. */
   readonly format?: string | undefined;
   readonly description: string;
   /** 0 is always shown; higher values only with `-o wide`. */
@@ -26,8 +26,7 @@ export interface Column {
 export interface SubresourceDefinition {
   readonly name: string;
   /**
-   * The kind that discovery reports: autoscaling/v1 Scale for `scale`, v1 Binding for `binding`, policy/v1 Eviction for
-   * `eviction`.
+   * The kind that discovery reports, such as autoscaling/v1 Scale for `scale`, or the resource's own kind for `status`.
    */
   readonly kind: { readonly group: string; readonly version: string; readonly kind: string };
   readonly verbs: readonly string[];
@@ -127,7 +126,7 @@ export interface ResourceDefinition extends GroupVersionResource {
   readonly shortNames: readonly string[];
   readonly categories: readonly string[];
   readonly namespaced: boolean;
-  /** Definition name in `generated/schemas.json`. */
+  /** The name of the kind's schema definition. For a built-in kind, it is a key in `generated/schemas.json`. */
   readonly schema: string;
   readonly verbs: readonly string[];
   readonly subresources: readonly SubresourceDefinition[];

@@ -1,4 +1,7 @@
-/** Boolean options that gRPC calls carry as metadata. A misspelt value is an error, never "off". */
+/**
+ * Parses the boolean options that gRPC calls carry as metadata. A misspelt value is an error and is never treated as
+ * false.
+ */
 import { ApiError } from './status.ts';
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Type-checks the expressions of a ValidatingAdmissionPolicy against the kinds that it matches. Problems become status
- * warnings and never reject the policy, because types may differ between versions.
+ * Type-checks the validations of a ValidatingAdmissionPolicy against the kinds that the policy matches. Problems become
+ * status warnings and never reject the policy, because types may differ between versions.
  */
 
 import type { celTypes } from '../../lib/cel/index.ts';

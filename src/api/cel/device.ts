@@ -1,4 +1,7 @@
-/** Device selectors: CEL expressions over `device`, which has a `driver`, and `attributes` and `capacity` by domain. */
+/**
+ * Device selectors: CEL expressions over the variable `device`. Its fields are `driver`, `allowMultipleAllocations`,
+ * and `attributes` and `capacity`, which are grouped by domain.
+ */
 import { type CompiledExpression, celTypes, compile, MapValue, type Value } from '../../lib/cel/index.ts';
 import { fromJson } from '../../lib/cel/values.ts';
 import type { Device, DeviceAttribute } from '../generated/types/resource-v1.ts';

@@ -1,4 +1,6 @@
-/** `format.dns1123Label().validate(x)` in expressions, and `jsonpatch.escapeKey`. */
+/**
+ * The CEL library for named formats, as in `format.dns1123Label().validate(x)`. It also provides `jsonpatch.escapeKey`.
+ */
 import { traversal } from '../../lib/cel/cost/costs.ts';
 import { patternFactor, stringFactor, times } from '../../lib/cel/cost/range.ts';
 import { fixedCost, fn, type Library, method, OpaqueValue, Optional } from '../../lib/cel/index.ts';

@@ -1,4 +1,4 @@
-/** `quantity("1Gi")` in expressions. */
+/** The CEL library for quantities, as in `quantity("1Gi")`. */
 
 import { traversal } from '../../lib/cel/cost/costs.ts';
 import { CelEvaluationError, fixedCost, fn, type Library, method, OpaqueValue } from '../../lib/cel/index.ts';

@@ -1,4 +1,4 @@
-/** `find` and `findAll` in expressions. */
+/** The CEL library for regular expressions: `find` and `findAll`. */
 import { matching } from '../../lib/cel/cost/costs.ts';
 import { findAll } from '../../lib/cel/functions/patterns.ts';
 import { type Library, method } from '../../lib/cel/index.ts';

@@ -1,4 +1,4 @@
-/** `semver("1.2.3")` in expressions. */
+/** The CEL library for semantic versions, as in `semver("1.2.3")`. */
 import { traversal } from '../../lib/cel/cost/costs.ts';
 import { CelEvaluationError, fixedCost, fn, type Library, method, OpaqueValue } from '../../lib/cel/index.ts';
 

@@ -1,4 +1,4 @@
-/** `url("https://…")` in expressions: absolute URLs and absolute paths. */
+/** The CEL library for absolute URLs and absolute paths, as in `url("https://…")`. */
 import { traversal } from '../../lib/cel/cost/costs.ts';
 import { CelEvaluationError, fixedCost, fn, type Library, method, OpaqueValue } from '../../lib/cel/index.ts';
 import { ArrayList, EntryMap } from '../../lib/cel/values.ts';

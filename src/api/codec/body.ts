@@ -13,7 +13,7 @@ import { acceptedMediaTypes, bodyFormat } from './media-type.ts';
 import { decodeProtobuf, ProtobufError } from './protobuf/decode.ts';
 import { parseYaml, unmarshalErrors } from './yaml.ts';
 
-/** Query parameter `fieldValidation`; absent means Warn. */
+/** The values of the query parameter `fieldValidation`. The default is Warn. */
 export type FieldValidation = 'Ignore' | 'Warn' | 'Strict';
 
 export interface ParsedBody {

@@ -30,7 +30,7 @@ export interface DefineOptions {
 /** Discovery lists the verbs in this order. */
 const customVerbs = ['delete', 'deletecollection', 'get', 'list', 'patch', 'create', 'update', 'watch'];
 
-/** Whether the definition's names are accepted and its kinds should be served. */
+/** Whether the CRD has the condition Established, which means that its versions should be served. */
 export function isEstablished({ status }: CustomResourceDefinition): boolean {
   return (
     status?.conditions?.some((condition) => condition.type === 'Established' && condition.status === 'True') === true

@@ -33,15 +33,15 @@ export function openApiSchema(gvk: GroupVersionKind, schema: StructuralSchema, v
   const extension = {
     'x-kubernetes-group-version-kind': [{ group: gvk.group, kind: gvk.kind, version: gvk.version }],
   };
-  // A schema that preserves unknown fields is published without properties, because OpenAPI v2 clients would reject all
-  // unlisted fields.
+  // In OpenAPI v2, a schema that preserves unknown fields is published without properties, because clients would reject
+  // all unlisted fields.
   if (version === 2 && schema[preserve]) return { type: 'object', ...extension } as unknown as Schema;
   const published = publish(schema, version);
   const properties = { ...(published.properties as object), apiVersion, kind, metadata };
   return { ...published, properties, ...extension } as unknown as Schema;
 }
 
-/** `item` is the definition name of the list's items. */
+/** Returns the schema of the list kind. `item` is the definition name of the list's items. */
 export function openApiListSchema(gvk: GroupVersionKind, listKind: string, item: string): Schema {
   return {
     description: `A list of ${gvk.kind}.`,

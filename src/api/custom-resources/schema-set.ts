@@ -3,7 +3,10 @@ import type { ResourceDefinition } from '../definition.ts';
 import { type Schema, SchemaSet } from '../schema/schema.ts';
 import { metadataDescriptions, objectMetaDefinition, openApiListSchema } from './open-api.ts';
 
-/** `version` is the OpenAPI version. */
+/**
+ * Returns the built-in schemas plus those of the custom resources among `definitions`. `version` is the OpenAPI
+ * version.
+ */
 export function withCustomSchemas(
   builtIn: SchemaSet,
   definitions: readonly ResourceDefinition[],

@@ -1,7 +1,7 @@
 /**
- * The names of the built-in registry, as HOST:PORT. The leader publishes them in an annotation of the EndpointSlice
- * `default/kubernetes`, which every agent watches and caches. The `edit` and `admin` roles cannot write EndpointSlices,
- * so their users cannot change the names. Pure.
+ * The host names of the built-in image registry, as HOST:PORT. The leader publishes them in an annotation of the
+ * EndpointSlice `default/kubernetes`, which every agent watches and caches. The `edit` and `admin` roles cannot write
+ * EndpointSlices, so their users cannot change the names. The functions here are pure.
  */
 import type { EndpointSlice } from '../generated/types/discovery-v1.ts';
 import { registryGroup } from './types.ts';

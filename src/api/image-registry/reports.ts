@@ -1,4 +1,4 @@
-/** The registry's routes for maintenance, and their responses. */
+/** The path prefix of the image registry's maintenance routes, and the types of their responses. */
 
 export const maintenancePath = '/v2/_trimast/';
 
@@ -6,9 +6,9 @@ export const maintenancePath = '/v2/_trimast/';
 export interface RegistryReport {
   /** Nodes whose disks could not be read. */
   readonly unreadNodes: readonly { readonly node: string; readonly reason: string }[];
-  /** Images that have a record but lack data. */
+  /** Images that the registry has a record of, but whose data is incomplete. */
   readonly incompleteImages: readonly ReportedImage[];
-  /** Images that are on disks but lack a record. */
+  /** Images that are stored on the nodes' disks, but that the registry has no record of. */
   readonly adoptableImages: readonly ReportedImage[];
   readonly unrecordedLayers: readonly UnrecordedLayer[];
 }

@@ -105,7 +105,7 @@ export interface ImageBlob extends RegistryObject {
     sizeBytes: number;
     /** The names of the nodes that store a copy. */
     nodes: string[];
-    /** Pushes in progress. They keep the blob even though no manifest references it yet. */
+    /** Pushes in progress. They keep the blob from being deleted before a manifest references it. */
     holds?: ImageBlobHold[];
   };
 }

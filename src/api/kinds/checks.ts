@@ -1,4 +1,7 @@
-/** Small validators. Each takes a field path and a value, and returns the errors. Absent values pass unless noted. */
+/**
+ * Small validators. Most take a field path and a value, and return the errors. An absent value passes unless the
+ * function's name or comment says that it is required.
+ */
 import type { FieldError } from '../definition.ts';
 import { fieldDuplicate, fieldInvalid, fieldNotSupported, fieldRequired, fieldTooMany } from '../meta/field-error.ts';
 import { parsePercent } from '../meta/int-or-string.ts';

@@ -31,7 +31,10 @@ export interface KindOptions {
   readonly createOnUpdate?: boolean;
   readonly needsResourceVersion?: boolean;
   readonly orphansByDefault?: boolean;
-  /** The definition name in `generated/schemas.json`. Defaults to `io.k8s.api.GROUP.VERSION.KIND`. */
+  /**
+   * The definition name in `generated/schemas.json`. Defaults to `io.k8s.api.GROUP.VERSION.KIND`, where GROUP is the
+   * first label of the group name, or `core`.
+   */
   readonly schema?: string;
   /** Default: the kind in lower case. */
   readonly singular?: string;

@@ -4,7 +4,10 @@ import { expect, test } from 'vitest';
 import { builtInSchemas } from '../../schema/schema.ts';
 import { decodeProtobuf, ProtobufError } from './decode.ts';
 
-/** What kubectl 1.33 sent for `kubectl create …`, and what the same command prints with `--dry-run=client -o json`. */
+/**
+ * The protobuf that kubectl 1.33 sent for `kubectl create …`, and the JSON that the same command prints with
+ * `--dry-run=client -o json`.
+ */
 const captured = JSON.parse(readFileSync(new URL('testdata/kubectl-1.33.json', import.meta.url), 'utf8')) as Record<
   string,
   { protobuf: string; json: unknown }

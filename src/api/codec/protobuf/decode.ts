@@ -21,7 +21,7 @@ export class ProtobufError extends Error {
 
 type JsonObject = Record<string, unknown>;
 
-/** The value that the body would have as JSON. @throws ProtobufError */
+/** Decodes a protobuf body into the value that it would have as JSON. @throws ProtobufError */
 export function decodeProtobuf(schemas: SchemaSet, bytes: Uint8Array): JsonObject {
   if (bytes.length < magic.length || !magic.equals(bytes.subarray(0, magic.length))) {
     throw new ProtobufError('the body does not start with the bytes "k8s\\0"');

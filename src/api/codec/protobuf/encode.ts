@@ -268,7 +268,7 @@ function messageValue(type: string): ValueWriter {
   };
 }
 
-/** Returns the writer for a list, which is encoded as a message with the items in repeated field 1. */
+/** Returns the writer for a `list:T` type, which is encoded as a message with the items in repeated field 1. */
 function listValue(type: string): ValueWriter {
   const { write, wireType, zero } = valueWriter(type);
   const tag = tagOf(1, wireType);

@@ -1,4 +1,7 @@
-/** Kubernetes' protobuf messages as data (`generated/protobuf.json`, made by tools/kinds/generate-protobuf.ts). */
+/**
+ * Loads the layouts of Kubernetes' protobuf messages from `generated/protobuf.json`, which
+ * tools/kinds/generate-protobuf.ts generates.
+ */
 import { readFileSync } from 'node:fs';
 
 /**
@@ -23,7 +26,7 @@ type Message = ReadonlyMap<number, MessageField>;
 
 let messages: Map<string, Message> | undefined;
 
-/** Undefined for a name that is not a message. Reads the data on first use. */
+/** Returns the fields of the named message, or undefined if the name is unknown. Loads the layouts on first use. */
 export function findMessage(name: string): Message | undefined {
   messages ??= load();
   return messages.get(name);

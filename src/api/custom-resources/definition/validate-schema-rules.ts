@@ -15,7 +15,7 @@ const reasons = ['FieldValueDuplicate', 'FieldValueForbidden', 'FieldValueInvali
 interface Place {
   readonly path: string;
   readonly root: boolean;
-  /** The maximum number of values at this position; undefined if unbounded. */
+  /** The maximum number of values at this position in one object, or undefined if it is unbounded. */
   readonly cardinality: number | undefined;
   /** The path of the enclosing list or map whose items cannot be matched with their old values, if any. */
   readonly uncorrelatable: string | undefined;

@@ -21,7 +21,7 @@ const metaFields = new Set(['metadata', 'kind', 'apiVersion']);
 /** Deeper schemas are rejected, because all checks here are recursive. */
 const maxDepth = 100;
 
-/** `path` is the schema's field path, such as `spec.versions[0].schema.openAPIV3Schema`. */
+/** Validates one schema. `path` is its field path in errors, such as `spec.versions[0].schema.openAPIV3Schema`. */
 export function validateSchema(given: JSONSchemaProps, path: Path, options: { costs: boolean }): FieldError[] {
   const schema = given as Raw;
   if (isTooDeep(schema, maxDepth)) {

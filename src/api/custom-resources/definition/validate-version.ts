@@ -58,7 +58,9 @@ const aspects = [
   ['selectableFields', 'spec.selectableFields', 'selectableFields'],
 ] as const;
 
-/** `before` holds the previous versions. An unchanged schema is not validated again. */
+/**
+ * Validates each version. `before` holds the versions before the update; an unchanged schema is not validated again.
+ */
 export function validateVersions(versions: readonly Version[], before: readonly Version[]): FieldError[] {
   const errors = versions.flatMap((version, index) => deprecation(version, `spec.versions[${index}]`));
   for (const [aspect, common, own] of aspects) {

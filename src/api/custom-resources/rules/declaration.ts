@@ -161,7 +161,7 @@ export function sizesOf(declaration: Declaration): (path: readonly string[]) => 
   };
 }
 
-/** How many values of this size fit into one request. */
+/** Returns how many values of the declaration's minimum size fit into one request. */
 export function maxCardinality({ minBytes }: Declaration): number {
   return Math.floor(maxRequestBytes / (minBytes + 1));
 }

@@ -1,6 +1,6 @@
 /**
- * Structural schemas: the OpenAPI schemas of custom resources, in which every field has one type, declared outside of
- * allOf, anyOf, oneOf and not. `definition/` has already validated the schemas used here.
+ * Structural schemas: the OpenAPI schemas of custom resources, in which the type of a field is declared outside of
+ * allOf, anyOf, oneOf and not. The code in `../definition/` has already validated the schemas used here.
  */
 import type { ValidationRule } from '../../generated/types/apiextensions-v1.ts';
 

@@ -186,7 +186,7 @@ function isMultiple(value: number, factor: number): boolean {
   return Math.abs(quotient - Math.round(quotient)) < 1e-9;
 }
 
-/** Returns the errors of the failed alternative that has the fewest. */
+/** Returns the errors of the alternative with the fewest errors. */
 function closest(results: readonly FieldError[][]): FieldError[] {
   return results.reduce((best, errors) => (errors.length < best.length ? errors : best));
 }

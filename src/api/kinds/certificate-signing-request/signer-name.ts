@@ -30,7 +30,9 @@ export function signerNameProblems(field: string, name: string): FieldError[] {
   return errors;
 }
 
-/** Signers below `kubernetes.io` are reserved, and have stricter limits. */
+/**
+ * Whether the signer's domain is `kubernetes.io` or a subdomain of it. Those signer names are reserved for Kubernetes.
+ */
 export function isKubernetesSigner(name: string): boolean {
   const [domain = ''] = name.split('/');
   return domain === 'kubernetes.io' || domain.endsWith('.kubernetes.io');

@@ -1,6 +1,6 @@
 /**
- * Parses CronJob schedules: five cron fields, or a descriptor such as `@daily`. The controller computes when they are
- * due.
+ * Parses CronJob schedules: five cron fields, or a descriptor such as `@daily`. The controller computes the start
+ * times.
  */
 import { parseDurationMs } from '../../../lib/duration.ts';
 
@@ -36,7 +36,10 @@ const crontabKinds = kinds.with(4, { low: 0, high: 7, names: days });
 
 export interface CronField {
   readonly values: ReadonlySet<number>;
-  /** Whether the field is unrestricted (`*` or `?`). If one of the two day fields is, only the other one applies. */
+  /**
+   * Whether the field is unrestricted (`*` or `?`). If one of the two day fields is unrestricted, only the other
+   * applies.
+   */
   readonly isAny: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** storage.k8s.io/v1 CSINode: which drivers run on a node. Its name is the node's. */
+/** storage.k8s.io/v1 CSINode: the CSI drivers that run on a node. It has the same name as the node. */
 import type { FieldError } from '../../definition.ts';
 import type { CSINode, CSINodeDriver } from '../../generated/types/storage-v1.ts';
 import { fieldDuplicate, fieldInvalid, fieldRequired } from '../../meta/field-error.ts';

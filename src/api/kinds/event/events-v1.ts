@@ -1,4 +1,4 @@
-/** events.k8s.io/v1 Event: the same stored objects as core/v1's, under newer names. */
+/** events.k8s.io/v1 Event. It serves the same stored objects as core/v1 Event, with some fields renamed. */
 import type { StoredForm } from '../../definition.ts';
 import type { KubernetesObject } from '../../types.ts';
 import { defineKind, fieldAt } from '../define.ts';

@@ -1,11 +1,11 @@
-/** The Event strategies. An event must be in the namespace of its involved object. */
+/** The Event strategies. An event about a namespaced object must be in that object's namespace. */
 
 import type { FieldError } from '../../definition.ts';
 import type { Event } from '../../generated/types/core-v1.ts';
 import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
 import { sameJson, type TypedStrategy, typedStrategy } from '../strategy.ts';
 
-/** The namespace for events about cluster-scoped objects. */
+/** Events about cluster-scoped objects must be in this namespace or in `kube-system`. */
 const clusterScopedNamespace = 'default';
 
 const common: TypedStrategy<Event> = {
@@ -26,7 +26,7 @@ const common: TypedStrategy<Event> = {
 
 export const eventStrategy = typedStrategy<Event>(common);
 
-/** The limits of Kubernetes, in characters. */
+/** The maximum field lengths in characters, as in Kubernetes. */
 const maxLengths = { reportingInstance: 128, action: 128, reason: 128, message: 1024 } as const;
 
 /** Nothing but metadata and series may change through events.k8s.io/v1. */

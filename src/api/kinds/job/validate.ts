@@ -56,7 +56,7 @@ function validateGeneratedSelector({ spec, metadata }: Job): FieldError[] {
   return errors;
 }
 
-/** `field` is `spec` or `spec.jobTemplate.spec`. Does not validate the selector. */
+/** Validates a Job's spec, except for the selector. `field` is `spec` or `spec.jobTemplate.spec`. */
 export function validateJobSpec(spec: JobSpec, field: string): FieldError[] {
   const numbers = [
     'parallelism',

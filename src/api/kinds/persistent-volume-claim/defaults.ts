@@ -9,7 +9,10 @@ export function setClaimDefaults({ spec }: Pick<PersistentVolumeClaim, 'spec'>):
   sayNull(spec.dataSourceRef, 'apiGroup');
 }
 
-/** Syncs `dataSource` and `dataSourceRef` in place, unless the reference names a namespace. */
+/**
+ * If only one of `dataSource` and `dataSourceRef` is set, copies it to the other, in place. A `dataSourceRef` with a
+ * namespace is not copied.
+ */
 export function normalizeDataSources(spec: PersistentVolumeClaimSpec | undefined): void {
   if (!spec) return;
   if (spec.dataSource && !spec.dataSourceRef) {
