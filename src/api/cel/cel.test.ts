@@ -55,7 +55,7 @@ describe("Kubernetes' libraries", () => {
     }
   });
 
-  it('the authorizer receives the attributes that the expression builds', () => {
+  it('the authorizer receives the attributes that the expression builds, and a third check exceeds the cost limit', () => {
     const asked: AuthorizerQuestion[] = [];
     const authorizer = new AuthorizerValue((question) => {
       asked.push(question);

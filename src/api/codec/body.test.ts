@@ -110,7 +110,7 @@ labels: {}
   ]);
 });
 
-test('null means absent, quantities and times become canonical, base64 is checked', () => {
+test("drops null fields, reads a null in a Secret's data as empty, canonicalizes quantities and times, and rejects invalid base64", () => {
   const container = { name: 'a', command: null, resources: { limits: { cpu: 0.5, memory: '1024Mi' } } };
   const body = { metadata: { creationTimestamp: null, deletionTimestamp: '2026-01-02T03:04:05.678+02:00' } };
   const { object } = decode(podDefinition, { ...body, spec: { containers: [container] } });
@@ -124,7 +124,7 @@ test('null means absent, quantities and times become canonical, base64 is checke
   expect(decode(secretDefinition, { data: { a: null } }).object.data).toEqual({ a: '' });
 });
 
-test('rejects a wrong kind, version or media type', () => {
+test('rejects a wrong kind, version or media type, and malformed or too deeply nested JSON', () => {
   expect(failure(() => decode(podDefinition, { apiVersion: 'v1', kind: 'Service' })).message).toContain(
     'Service in version "v1" cannot be handled as a Pod',
   );
@@ -148,7 +148,7 @@ test('findDuplicateJsonFields() reports the path of a repeated key, and nothing 
   );
 });
 
-test('parseYaml() refuses broken text and alias bombs', () => {
+test('parseYaml() rejects invalid YAML and excessive alias expansion', () => {
   expect(() => parseYaml('a: [')).toThrow(/yaml/);
   const levels = Array.from({ length: 9 }, (_, i) => `l${i + 1}: &l${i + 1} [${Array(9).fill(`*l${i}`).join(', ')}]`);
   expect(() => parseYaml(['l0: &l0 x', ...levels].join('\n'))).toThrow(/alias/i);

@@ -8,7 +8,7 @@ import { apiGroup, apiGroupList, apiResourceList } from './plain.ts';
 const resources = createKindRegistry().definitions;
 const text = (value: unknown) => `${JSON.stringify(value, null, 1)}\n`;
 
-test('aggregated discovery of all groups', async () => {
+test('aggregated discovery of all groups matches the snapshot, and its media type includes the version', async () => {
   const both = [aggregatedDiscovery(resources, 'v2', true), aggregatedDiscovery(resources, 'v2', false)];
   await expect(text(both)).toMatchFileSnapshot('testdata/aggregated.json');
   expect(aggregatedMediaType('v2beta1')).toBe(
@@ -16,7 +16,7 @@ test('aggregated discovery of all groups', async () => {
   );
 });
 
-test('plain discovery lists every subresource, and pods/eviction in group policy, as kubectl drain expects', async () => {
+test('unaggregated discovery matches the snapshot, and lists pods/eviction in group policy, as kubectl drain expects', async () => {
   await expect(text([apiGroupList(resources), apiResourceList(resources, '', 'v1')])).toMatchFileSnapshot(
     'testdata/plain.json',
   );
@@ -66,7 +66,7 @@ const missing = [
   'authorization.k8s.io/v1',
 ];
 
-test('resources, names, verbs and subresources match those of Kubernetes, in the same order', () => {
+test('the resources, names, verbs and subresources of the registered kinds match those of Kubernetes, in the same order', () => {
   const wanted = readFileSync(new URL('testdata/kubernetes.txt', import.meta.url), 'utf8')
     .trimEnd()
     .split('\n');

@@ -14,7 +14,7 @@ test.each<[string, string[], (values: string[]) => Record<string, unknown>]>([
   ['Node', blocks, (podCIDRs) => ({ spec: { podCIDRs } })],
   ['NetworkPolicy', blocks, (list) => ({ spec: { egress: list.map((cidr) => ({ to: [{ ipBlock: { cidr } }] })) } })],
 ])(
-  'a %s refuses new ambiguous values of %j, and keeps stored ones',
+  'a %s rejects a new ambiguous address, but allows an update to keep a stored one: %j',
   (kind, [good = '', stored = '', added = ''], of) => {
     expect(findings(kind, of([good]))).toEqual([]);
     expect(findings(kind, of([stored]))).toEqual([expect.stringMatching(/IPv4-mapped|beyond the prefix length/)]);

@@ -282,7 +282,7 @@ const samples: readonly (readonly [kind: string, ...objects: KubernetesObject[]]
   ],
 ];
 
-test('the table of each kind matches the snapshot', async () => {
+test('the tables of the sample objects match the snapshot', async () => {
   const text = samples.map(([kind, ...objects]) => `# ${kind}\n${table(kind, objects)}\n`).join('\n');
   await expect(text).toMatchFileSnapshot('testdata/columns.txt');
 });

@@ -8,7 +8,7 @@ const schemas = builtInSchemas();
 describe.each(
   registry.definitions.map((definition) => [`${apiVersionOf(definition)} ${definition.kind}`, definition] as const),
 )('%s', (name, definition) => {
-  test('has object and list schemas, is found by resource and by kind, and handles an empty object', () => {
+  test('has object and list schemas, is found by resource and by kind, and its strategy and columns do not throw on an empty object', () => {
     expect(schemas.get(definition.schema).properties).toHaveProperty('metadata');
     expect(schemas.get(`${definition.schema}List`).properties).toHaveProperty('items');
     expect(registry.find(definition)).toBe(definition);

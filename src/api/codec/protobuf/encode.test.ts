@@ -34,7 +34,7 @@ describe.each(
 )('%s', (_, definition) => {
   const arbitrary = fitting(schemas, { $ref: definition.schema }, 5);
 
-  test('an encoded object decodes to the same object', () => {
+  test('an encoded object keeps its fields when decoded, and encodes to the same bytes again', () => {
     fc.assert(
       fc.property(arbitrary, (made) => {
         const { value } = decodeBySchema(schemas, definition.schema, made);

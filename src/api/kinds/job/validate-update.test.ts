@@ -31,7 +31,7 @@ test.each<[boolean, JobStatus, boolean]>([
   expect(accepts(old, (spec) => (spec.containers[0]!.image = 'c'))).toBe(false);
 });
 
-test('the start time of an unsuspended Job changes only when it resumes', () => {
+test('the start time of an unsuspended Job may change only in the update that resumes the Job', () => {
   const job = jobOf(false, { startTime: '2026-01-02T00:00:00Z', conditions: suspended('False') });
   const after = (status: string) =>
     validateJobStatusUpdate(job, jobOf(false, { startTime, conditions: suspended(status) }));

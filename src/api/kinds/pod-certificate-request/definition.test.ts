@@ -96,7 +96,7 @@ test.each([
   expect(findings(name, requestOf(spec))).toEqual([expect.stringContaining(message)]);
 });
 
-test('a request starts pending, and its spec is immutable', () => {
+test('a new request has an empty status and the default lifetime, and its spec is immutable', () => {
   const created = create(name, { ...requestOf(), status: issued });
   expect([created.status, created.spec]).toEqual([{}, expect.objectContaining({ maxExpirationSeconds: 86_400 })]);
   expect(update(name, requestOf(), (one) => Object.assign(one, requestOf({ podUID: '9' }))).fields).toEqual(['spec']);
@@ -136,7 +136,7 @@ test('the status is immutable once the request is denied', () => {
   expect(statusErrors(issued, old)).toEqual([expect.stringContaining('immutable after')]);
 });
 
-test('a signer changes neither spec nor labels through the status', () => {
+test('a status update changes neither the spec nor the labels', () => {
   const old = create(name, requestOf());
   const next = { ...requestOf({ podUID: '9' }), metadata: { ...old.metadata, labels: { a: 'b' } }, status: issued };
   strategy.prepareForStatusUpdate!(next, old, context);
