@@ -38,7 +38,7 @@ export function parseJsonPath(text: string): JsonPath {
     return match;
   };
   while (at < source.length) {
-    if (steps.length >= maxSteps) throw new JsonPathError(`${text} has too many steps`);
+    if (steps.length >= maxSteps) throw new JsonPathError(`the JSONPath ${text} has more than ${maxSteps} steps`);
     if (source.startsWith('..', at)) {
       steps.push({ kind: 'descend' });
       at += source[at + 2] === '[' ? 2 : 1;
@@ -69,7 +69,8 @@ export function parseJsonPath(text: string): JsonPath {
       continue;
     }
     const condition = take(filter);
-    if (!condition) throw new JsonPathError(`unrecognized character in ${JSON.stringify(text)} at ${at}`);
+    if (!condition)
+      throw new JsonPathError(`the JSONPath ${JSON.stringify(text)} has an unrecognized character at offset ${at}`);
     const [, left = '', operator = 'exists', right = ''] = condition;
     steps.push({ kind: 'filter', left: parseJsonPath(left), operator, right: literal(right) });
   }

@@ -14,7 +14,7 @@ const apiVersion = {
 };
 const kind = {
   type: 'string',
-  description: `Kind is what kind of object this is, in CamelCase; it cannot be changed. More info: ${conventions}#types-kinds`,
+  description: `Kind is the type of this object, in CamelCase. It cannot be changed. More info: ${conventions}#types-kinds`,
 };
 const metadata = {
   $ref: objectMetaDefinition,
@@ -102,25 +102,25 @@ function forVersion2(schema: StructuralSchema): StructuralSchema {
 
 /** Descriptions of the metadata fields, for `kubectl explain`. */
 export const metadataDescriptions: Readonly<Record<string, string>> = {
-  annotations: 'Annotations are free-form texts by key, for tools and libraries; they cannot be selected by.',
+  annotations: 'Annotations are free-form key-value pairs for tools and libraries. Selectors cannot match them.',
   creationTimestamp:
     'CreationTimestamp is a timestamp: the server time at which the object was created, in UTC. Set by the server.',
   deletionGracePeriodSeconds:
     'DeletionGracePeriodSeconds is how long the object has to terminate gracefully. Set with deletionTimestamp.',
   deletionTimestamp:
-    'DeletionTimestamp is when the object will be deleted, provided that its finalizers are removed. Set when deletion is requested.',
+    'DeletionTimestamp is the time after which the object will be deleted, once it has no finalizers. Set when deletion is requested.',
   finalizers:
     'Finalizers must be empty before the object is deleted. Each entry is removed by the responsible controller.',
-  generateName: 'GenerateName is a prefix: the server makes a unique name of it where no name is given.',
-  generation: 'Generation counts the changes of the desired state. Set by the server.',
-  labels: 'Labels are short texts by key, by which objects are organized and selected.',
-  managedFields: 'ManagedFields says which writer owns which fields. Kept by the server.',
+  generateName: 'GenerateName is a prefix from which the server generates a unique name if no name is given.',
+  generation: 'Generation increases with each change of the desired state. Set by the server.',
+  labels: 'Labels are short key-value pairs used to organize and select objects.',
+  managedFields: 'ManagedFields records which field manager owns which fields. Maintained by the server.',
   name: 'Name is unique among the objects of its kind in its namespace, and cannot be changed.',
   namespace:
     'Namespace is the scope in which the name is unique; empty for cluster-scoped objects. It cannot be changed.',
   ownerReferences:
     'OwnerReferences list the owners of this object. It is garbage collected once all of them are deleted.',
-  resourceVersion: 'ResourceVersion changes with every change of the object. Compare it for equality only.',
+  resourceVersion: 'ResourceVersion changes whenever the object changes. Compare resource versions only for equality.',
   selfLink: 'SelfLink is no longer set.',
   uid: 'UID is unique in time and space. Set by the server.',
 };

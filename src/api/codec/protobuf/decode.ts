@@ -66,7 +66,7 @@ function eachField(
 }
 
 function readMessage(schemas: SchemaSet, name: string, reader: BinaryReader, depth: number): JsonObject {
-  if (depth > maxDepth) throw new ProtobufError(`the object is nested deeper than ${maxDepth} levels`);
+  if (depth > maxDepth) throw new ProtobufError(`the object is nested more than ${maxDepth} levels deep`);
   const message = findMessage(name);
   if (!message) throw new ProtobufError(`${name} has no known protobuf encoding`);
   const result: JsonObject = {};
@@ -217,7 +217,8 @@ function readTime(reader: BinaryReader, decimals: number): string | undefined {
   const seconds = fields.get(1) ?? 0;
   const nanos = fields.get(2) ?? 0;
   const date = new Date(Number(seconds) * 1000);
-  if (Number.isNaN(date.getTime())) throw new ProtobufError(`a time of ${seconds} seconds is out of range`);
+  if (Number.isNaN(date.getTime()))
+    throw new ProtobufError(`a timestamp is out of range: ${seconds} seconds since 1970`);
   const fraction = decimals === 0 ? '' : `.${String(nanos).padStart(9, '0').slice(0, decimals)}`;
   return date.toISOString().replace(/\.\d+Z$/, `${fraction}Z`);
 }

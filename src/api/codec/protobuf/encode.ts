@@ -32,7 +32,7 @@ const fixed64 = 1;
 export function encodeProtobuf(schemas: SchemaSet, object: KubernetesObject): Buffer {
   const { apiVersion = '', kind = '' } = object;
   const definition = schemas.definitionOfKind(apiVersion, kind);
-  assert(definition !== undefined, 'no such kind', { apiVersion, kind });
+  assert(definition !== undefined, 'the kind to encode has no schema definition', { apiVersion, kind });
   return encodeAs(definition, object);
 }
 
@@ -148,7 +148,7 @@ function messageWriter(definition: string): FieldWriter {
   let write = messageWriters.get(definition);
   if (!write) {
     const message = findMessage(definition);
-    assert(message, 'no protobuf form is known', { definition });
+    assert(message, 'the definition has no known protobuf encoding', { definition });
     const fields = [...message].sort(([a], [b]) => b - a);
     // Compile on first use, because types can be recursive.
     let compiled: readonly FieldWriter[] | undefined;

@@ -123,7 +123,13 @@ export function validateSigning(request: Request, old: Request): FieldError[] {
     );
   }
   if (certificate !== '' && certificate !== before && !isChain(certificate)) {
-    errors.push(fieldInvalid(field, '<certificate data>', 'must be PEM with at least one CERTIFICATE block'));
+    errors.push(
+      fieldInvalid(
+        field,
+        '<certificate data>',
+        'must be PEM with at least one CERTIFICATE block, and each such block must be a valid X.509 certificate',
+      ),
+    );
   }
   return errors;
 }

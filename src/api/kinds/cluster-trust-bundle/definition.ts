@@ -20,7 +20,11 @@ export const clusterTrustBundleDefinition = defineKind({
   fieldSelectors: { 'spec.signerName': fieldAt('spec.signerName') },
   allColumns: [
     nameColumn,
-    column<ClusterTrustBundle>('SignerName', 'The signer that it belongs to.', ({ spec }) => spec?.signerName || none),
+    column<ClusterTrustBundle>(
+      'SignerName',
+      'The signer that the bundle belongs to.',
+      ({ spec }) => spec?.signerName || none,
+    ),
   ],
   strategy: typedStrategy<ClusterTrustBundle>({
     validateName: bundleNameProblem,

@@ -14,7 +14,7 @@ export const componentStatusDefinition = defineKind({
   deprecation: 'v1 ComponentStatus is deprecated in v1.19+',
   allColumns: [
     nameColumn,
-    column<ComponentStatus>('Status', 'Whether it is healthy.', (component) => {
+    column<ComponentStatus>('Status', 'Whether the component is healthy.', (component) => {
       const status = healthy(component)?.status;
       return status === undefined ? 'Unknown' : status === 'True' ? 'Healthy' : 'Unhealthy';
     }),

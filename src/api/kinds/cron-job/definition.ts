@@ -23,13 +23,15 @@ export const cronJobDefinition = defineKind({
   strategy: cronJobStrategy,
   allColumns: [
     nameColumn,
-    column<CronJob>('Schedule', 'When it runs.', ({ spec }) => spec?.schedule ?? ''),
+    column<CronJob>('Schedule', 'The schedule, in cron format.', ({ spec }) => spec?.schedule ?? ''),
     column<CronJob>('Timezone', 'The time zone of the schedule.', ({ spec }) => spec?.timeZone ?? none),
     column<CronJob>('Suspend', 'Whether the CronJob is suspended.', ({ spec }) => printedBoolean(spec?.suspend), {
       type: 'boolean',
     }),
-    column<CronJob>('Active', 'Jobs that run now.', ({ status }) => status?.active?.length ?? 0, { type: 'integer' }),
-    column<CronJob>('Last Schedule', 'Time since it last ran.', ({ status }) =>
+    column<CronJob>('Active', 'The number of active Jobs.', ({ status }) => status?.active?.length ?? 0, {
+      type: 'integer',
+    }),
+    column<CronJob>('Last Schedule', 'Time since a Job was last scheduled.', ({ status }) =>
       status?.lastScheduleTime ? ageOf(status.lastScheduleTime) : none,
     ),
     ageColumn,
@@ -47,7 +49,7 @@ export const cronJobDefinition = defineKind({
     ),
     column<CronJob>(
       'Selector',
-      'Which pods belong to it.',
+      'The pod selector in the Job template.',
       (cronJob) => formatSelector(template(cronJob)?.selector),
       wide,
     ),

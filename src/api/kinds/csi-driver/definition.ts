@@ -24,7 +24,7 @@ export const csiDriverDefinition = defineKind({
     nameColumn,
     column<CSIDriver>(
       'AttachRequired',
-      'Whether volumes are attached first.',
+      'Whether volumes must be attached before they are mounted.',
       ({ spec }) => spec?.attachRequired ?? true,
       boolean,
     ),

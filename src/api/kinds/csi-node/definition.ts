@@ -20,7 +20,7 @@ export const csiNodeDefinition = defineKind({
   needsResourceVersion: true,
   subresources: [statusSubresource(kind)],
   columns: [
-    column<CSINode>('Drivers', 'How many drivers it has.', ({ spec }) => spec?.drivers?.length ?? 0, {
+    column<CSINode>('Drivers', 'The number of CSI drivers on the node.', ({ spec }) => spec?.drivers?.length ?? 0, {
       type: 'integer',
     }),
   ],

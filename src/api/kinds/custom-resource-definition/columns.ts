@@ -7,7 +7,7 @@ const wide = { priority: 1 };
 
 export const customResourceDefinitionColumns = [
   nameColumn,
-  text('Scope', 'Cluster or Namespaced.', ({ spec }) => spec?.scope ?? ''),
+  text('Scope', 'The scope of the resource: Cluster or Namespaced.', ({ spec }) => spec?.scope ?? ''),
   text('Versions', 'The served versions.', ({ spec }) =>
     (spec?.versions ?? [])
       .filter(({ served }) => served)
@@ -17,7 +17,7 @@ export const customResourceDefinitionColumns = [
   ),
   { ...createdAtColumn, type: 'date' } as const,
   text('Group', 'The API group.', ({ spec }) => spec?.group ?? '', wide),
-  text('Kind', 'The kind that it defines.', ({ spec }) => spec?.names?.kind ?? '', wide),
+  text('Kind', 'The kind of the custom resource.', ({ spec }) => spec?.names?.kind ?? '', wide),
   text('ShortNames', 'Short names of the resource.', ({ spec }) => (spec?.names?.shortNames ?? []).join(','), wide),
   text(
     'Established',

@@ -22,12 +22,16 @@ export const daemonSetDefinition = defineKind({
   strategy: daemonSetStrategy,
   allColumns: [
     nameColumn,
-    counter('Desired', 'Nodes that should run its pod.', 'desiredNumberScheduled'),
-    counter('Current', 'Nodes that have its pod and should.', 'currentNumberScheduled'),
-    counter('Ready', 'Nodes whose pod is ready.', 'numberReady'),
-    counter('Up-to-date', 'Nodes with a pod of the current template.', 'updatedNumberScheduled'),
-    counter('Available', 'Nodes whose pod has been ready for long enough.', 'numberAvailable'),
-    column<DaemonSet>('Node Selector', 'Which nodes it is for.', ({ spec }) =>
+    counter('Desired', 'The number of nodes that should run the daemon pod.', 'desiredNumberScheduled'),
+    counter('Current', 'The number of nodes that should run the daemon pod and have one.', 'currentNumberScheduled'),
+    counter('Ready', 'The number of nodes whose daemon pod is ready.', 'numberReady'),
+    counter('Up-to-date', 'The number of nodes whose daemon pod uses the current template.', 'updatedNumberScheduled'),
+    counter(
+      'Available',
+      'The number of nodes whose daemon pod has been ready for at least minReadySeconds.',
+      'numberAvailable',
+    ),
+    column<DaemonSet>('Node Selector', 'The labels that a node must have to run the daemon pod.', ({ spec }) =>
       formatLabels(spec?.template?.spec?.nodeSelector),
     ),
     ageColumn,

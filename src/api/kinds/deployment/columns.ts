@@ -10,10 +10,14 @@ export const deploymentColumns = [
     'Ready pods out of the desired number.',
     ({ spec, status }) => `${status?.readyReplicas ?? 0}/${spec?.replicas ?? 0}`,
   ),
-  column<Deployment>('Up-to-date', 'Pods of the current template.', ({ status }) => status?.updatedReplicas ?? 0),
+  column<Deployment>(
+    'Up-to-date',
+    'The number of pods that use the current template.',
+    ({ status }) => status?.updatedReplicas ?? 0,
+  ),
   column<Deployment>(
     'Available',
-    'Pods that have been ready for long enough.',
+    'The number of pods that have been ready for at least minReadySeconds.',
     ({ status }) => status?.availableReplicas ?? 0,
   ),
   ageColumn,

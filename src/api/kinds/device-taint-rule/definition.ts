@@ -29,7 +29,7 @@ export const deviceTaintRuleDefinition = defineKind({
   columns: [
     text('Key', 'The key of the taint.', ({ spec }) => spec?.taint?.key ?? ''),
     text('Value', 'The value of the taint.', ({ spec }) => spec?.taint?.value ?? ''),
-    text('Effect', 'The effect on claims that do not tolerate it.', ({ spec }) => spec?.taint?.effect ?? ''),
+    text('Effect', 'The effect on claims that do not tolerate the taint.', ({ spec }) => spec?.taint?.effect ?? ''),
     text('TimeAdded', 'Time since the taint was added.', ({ spec }) => ageOf(spec?.taint?.timeAdded)),
   ],
   strategy: typedStrategy<DeviceTaintRule>({
@@ -49,7 +49,9 @@ export const deviceTaintRuleDefinition = defineKind({
     prepareForStatusUpdate: keepAllButStatus,
     validate: validateRule,
     warnings: ({ spec }) =>
-      spec?.deviceSelector ? [] : ['spec.deviceSelector: without it the rule taints no device; {} selects all'],
+      spec?.deviceSelector
+        ? []
+        : ['spec.deviceSelector: not set, so the rule taints no device; use {} to select all devices'],
     validateStatusUpdate: ({ status }) => [
       ...validateConditions(status?.conditions, 'status.conditions'),
       ...atMost('status.conditions', status?.conditions, maxConditions),

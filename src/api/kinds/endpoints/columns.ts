@@ -7,7 +7,7 @@ import { none, unset } from '../../table/format.ts';
 const maxShown = 3;
 
 export const endpointsColumns = [
-  column<Endpoints>('Endpoints', 'Addresses with ports.', ({ subsets }) => {
+  column<Endpoints>('Endpoints', 'The ready addresses, with their ports.', ({ subsets }) => {
     const all = (subsets ?? []).flatMap(({ addresses, ports }) => {
       const ips = (addresses ?? []).map(({ ip }) => bracketed(ip));
       return ports === undefined || ports.length === 0
@@ -20,11 +20,11 @@ export const endpointsColumns = [
 
 export const endpointSliceColumns = [
   column<EndpointSlice>('AddressType', 'IPv4, IPv6 or FQDN.', ({ addressType }) => addressType ?? ''),
-  column<EndpointSlice>('Ports', 'Ports of every endpoint.', ({ ports }) => {
+  column<EndpointSlice>('Ports', 'The ports that the endpoints expose.', ({ ports }) => {
     const all = (ports ?? []).map(({ port, name }) => (port === undefined ? name || '*' : String(port)));
     return firstFew(all, ' + ', ' more...') ?? unset;
   }),
-  column<EndpointSlice>('Endpoints', 'First address of each.', ({ endpoints }) => {
+  column<EndpointSlice>('Endpoints', 'The addresses of the endpoints.', ({ endpoints }) => {
     const all = (endpoints ?? []).flatMap(({ addresses }) => addresses ?? []);
     return firstFew(all, ' + ', ' more...') ?? unset;
   }),

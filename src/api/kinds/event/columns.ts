@@ -6,19 +6,29 @@ import { ageOf } from '../../table/duration.ts';
 const wide = { priority: 1 };
 
 export const eventColumns = [
-  column<Event>('Last Seen', 'Time since it was last seen.', (event) => ageOf(lastSeen(event))),
-  column<Event>('Type', 'Normal or Warning.', ({ type }) => type ?? ''),
-  column<Event>('Reason', 'One word for why.', ({ reason }) => reason ?? ''),
+  column<Event>('Last Seen', 'Time since the event last occurred.', (event) => ageOf(lastSeen(event))),
+  column<Event>('Type', 'The type of the event: Normal or Warning.', ({ type }) => type ?? ''),
+  column<Event>('Reason', 'A short, machine-readable reason for the event.', ({ reason }) => reason ?? ''),
   column<Event>(
     'Object',
     'The object that the event is about.',
     ({ involvedObject }) => `${(involvedObject?.kind ?? '').toLowerCase()}/${involvedObject?.name ?? ''}`,
   ),
-  column<Event>('Subobject', 'The part of that object.', ({ involvedObject }) => involvedObject?.fieldPath ?? '', wide),
+  column<Event>(
+    'Subobject',
+    'The part of the object that the event is about, such as a container.',
+    ({ involvedObject }) => involvedObject?.fieldPath ?? '',
+    wide,
+  ),
   column<Event>('Source', 'The component that reported the event.', source, wide),
   column<Event>('Message', 'What happened.', ({ message }) => (message ?? '').trim()),
-  column<Event>('First Seen', 'Time since it was first seen.', (event) => ageOf(firstSeen(event)), wide),
-  column<Event>('Count', 'How often it was seen.', ({ series, count }) => series?.count || count || 1, wide),
+  column<Event>('First Seen', 'Time since the event first occurred.', (event) => ageOf(firstSeen(event)), wide),
+  column<Event>(
+    'Count',
+    'The number of times that the event occurred.',
+    ({ series, count }) => series?.count || count || 1,
+    wide,
+  ),
   column<Event>('Name', 'Name of the event.', ({ metadata }) => metadata?.name ?? '', { ...wide, format: 'name' }),
 ];
 

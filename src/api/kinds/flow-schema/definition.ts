@@ -26,7 +26,7 @@ export const flowSchemaDefinition = defineKind({
     nameColumn,
     column<FlowSchema>(
       'PriorityLevel',
-      'The priority level of its requests.',
+      'The priority level assigned to matching requests.',
       ({ spec }) => spec?.priorityLevelConfiguration?.name ?? '',
     ),
     column<FlowSchema>(
@@ -36,13 +36,13 @@ export const flowSchemaDefinition = defineKind({
     ),
     column<FlowSchema>(
       'DistinguisherMethod',
-      'How flows are told apart.',
+      'How matching requests are divided into flows: by user or by namespace.',
       ({ spec }) => spec?.distinguisherMethod?.type ?? none,
     ),
     ageColumn,
     column<FlowSchema>(
       'MissingPL',
-      'Whether its level does not exist.',
+      'Whether the referenced priority level is missing.',
       ({ status }) => status?.conditions?.find(({ type }) => type === 'Dangling')?.status ?? '?',
     ),
   ],

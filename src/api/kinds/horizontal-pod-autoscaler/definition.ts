@@ -18,7 +18,7 @@ export const horizontalPodAutoscalerDefinition = defineKind({
   strategy: horizontalPodAutoscalerStrategy,
   allColumns: [
     nameColumn,
-    column<HorizontalPodAutoscaler>('Reference', 'The scale target.', ({ spec }) => {
+    column<HorizontalPodAutoscaler>('Reference', 'The object that the autoscaler scales.', ({ spec }) => {
       const { kind = '', name = '' } = spec?.scaleTargetRef ?? {};
       return `${kind}/${name}`;
     }),

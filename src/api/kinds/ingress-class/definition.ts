@@ -22,7 +22,7 @@ export const ingressClassDefinition = defineKind({
   allColumns: [
     column<IngressClass>(
       'Name',
-      'Name of the class; a default one is marked.',
+      'The name of the class, followed by "(default)" for a default class.',
       ({ metadata }) => `${metadata?.name ?? ''}${metadata?.annotations?.[defaultMark] === 'true' ? ' (default)' : ''}`,
       { format: 'name' },
     ),

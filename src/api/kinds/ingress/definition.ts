@@ -18,9 +18,9 @@ export const ingressDefinition = defineKind({
   allColumns: [
     nameColumn,
     column<Ingress>('Class', 'The name of the IngressClass.', ({ spec }) => spec?.ingressClassName ?? none),
-    column<Ingress>('Hosts', 'The host names that it matches.', hosts),
-    column<Ingress>('Address', 'Where it is reached.', address),
-    column<Ingress>('Ports', 'The ports that it serves.', ({ spec }) =>
+    column<Ingress>('Hosts', 'The host names that the rules match.', hosts),
+    column<Ingress>('Address', 'The IP addresses or host names of the load balancer.', address),
+    column<Ingress>('Ports', 'The ports that the Ingress serves.', ({ spec }) =>
       (spec?.tls?.length ?? 0) > 0 ? '80, 443' : '80',
     ),
     ageColumn,

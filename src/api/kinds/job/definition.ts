@@ -21,8 +21,12 @@ export const jobDefinition = defineKind({
   allColumns: [
     nameColumn,
     column<Job>('Status', 'The state of the Job.', printedStatus),
-    column<Job>('Completions', 'Pods that succeeded, of those needed.', completions),
-    column<Job>('Duration', 'How long it took, or has taken.', duration),
+    column<Job>('Completions', 'Succeeded pods out of the required number.', completions),
+    column<Job>(
+      'Duration',
+      'Time from the start of the Job to its completion, or until now if it has not completed.',
+      duration,
+    ),
     ageColumn,
     ...workloadColumns,
   ],

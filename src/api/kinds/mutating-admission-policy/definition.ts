@@ -42,7 +42,7 @@ const policyDefinition = defineKind({
   columns: [
     column<MutatingAdmissionPolicy>(
       'Mutations',
-      'How many changes it makes.',
+      'The number of mutations in the policy.',
       ({ spec }) => spec?.mutations?.length ?? 0,
       { type: 'integer' },
     ),

@@ -17,7 +17,7 @@ export const networkPolicyDefinition = defineKind({
   namespaced: true,
   shortNames: ['netpol'],
   columns: [
-    column<NetworkPolicy>('Pod-Selector', 'Which pods it is for.', ({ spec }) =>
+    column<NetworkPolicy>('Pod-Selector', 'The selector of the pods that the policy applies to.', ({ spec }) =>
       formatSelector(spec?.podSelector ?? {}),
     ),
   ],

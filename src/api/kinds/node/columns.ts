@@ -9,17 +9,21 @@ const roleLabel = 'kubernetes.io/role';
 
 export const nodeColumns = [
   nameColumn,
-  column<Node>('Status', 'Whether the node is ready and takes new pods.', status),
-  column<Node>('Roles', 'The roles from its labels.', roles),
+  column<Node>('Status', 'Whether the node is ready, and whether it is cordoned.', status),
+  column<Node>('Roles', 'The roles of the node, taken from its labels.', roles),
   ageColumn,
-  column<Node>('Version', 'Kubernetes version of its agent.', ({ status }) => status?.nodeInfo?.kubeletVersion ?? ''),
-  column<Node>('Internal-IP', 'Address within the cluster.', (node) => address(node, 'InternalIP'), wide),
-  column<Node>('External-IP', 'Address from outside.', (node) => address(node, 'ExternalIP'), wide),
+  column<Node>(
+    'Version',
+    'The Kubernetes version that the node reports.',
+    ({ status }) => status?.nodeInfo?.kubeletVersion ?? '',
+  ),
+  column<Node>('Internal-IP', 'The internal IP address of the node.', (node) => address(node, 'InternalIP'), wide),
+  column<Node>('External-IP', 'The external IP address of the node.', (node) => address(node, 'ExternalIP'), wide),
   column<Node>('OS-Image', 'Operating system.', ({ status }) => status?.nodeInfo?.osImage || unknown, wide),
-  column<Node>('Kernel-Version', 'Kernel and architecture.', kernel, wide),
+  column<Node>('Kernel-Version', 'The kernel version and CPU architecture.', kernel, wide),
   column<Node>(
     'Container-Runtime',
-    'What runs its containers.',
+    'The container runtime and its version.',
     ({ status }) => status?.nodeInfo?.containerRuntimeVersion || unknown,
     wide,
   ),

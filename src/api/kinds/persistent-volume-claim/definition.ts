@@ -25,7 +25,7 @@ export const persistentVolumeClaimDefinition = defineKind({
     column<PersistentVolumeClaim>('Capacity', 'Size.', ({ spec, status }) =>
       spec?.volumeName ? String(status?.capacity?.storage ?? '0') : '',
     ),
-    column<PersistentVolumeClaim>('Access Modes', 'How it may be mounted.', ({ spec, status }) =>
+    column<PersistentVolumeClaim>('Access Modes', 'The access modes of the bound volume.', ({ spec, status }) =>
       spec?.volumeName ? shortAccessModes(status?.accessModes) : '',
     ),
     column<PersistentVolumeClaim>(
@@ -39,8 +39,13 @@ export const persistentVolumeClaimDefinition = defineKind({
       ({ spec }) => spec?.volumeAttributesClassName ?? unset,
     ),
     ageColumn,
-    column<PersistentVolumeClaim>('VolumeMode', 'Filesystem or Block.', ({ spec }) => spec?.volumeMode ?? unset, {
-      priority: 1,
-    }),
+    column<PersistentVolumeClaim>(
+      'VolumeMode',
+      'The volume mode: Filesystem or Block.',
+      ({ spec }) => spec?.volumeMode ?? unset,
+      {
+        priority: 1,
+      },
+    ),
   ],
 });

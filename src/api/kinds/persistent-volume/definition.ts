@@ -19,7 +19,7 @@ export const persistentVolumeDefinition = defineKind({
   allColumns: [
     nameColumn,
     column<PersistentVolume>('Capacity', 'Size.', ({ spec }) => String(spec?.capacity?.storage ?? '0')),
-    column<PersistentVolume>('Access Modes', 'How it may be mounted.', ({ spec }) =>
+    column<PersistentVolume>('Access Modes', 'The access modes of the volume.', ({ spec }) =>
       shortAccessModes(spec?.accessModes),
     ),
     column<PersistentVolume>(
@@ -43,10 +43,19 @@ export const persistentVolumeDefinition = defineKind({
       'Its attributes.',
       ({ spec }) => spec?.volumeAttributesClassName ?? unset,
     ),
-    column<PersistentVolume>('Reason', 'Why it is in its phase.', ({ status }) => status?.reason ?? ''),
+    column<PersistentVolume>(
+      'Reason',
+      'The reason for the current phase, such as a failure.',
+      ({ status }) => status?.reason ?? '',
+    ),
     ageColumn,
-    column<PersistentVolume>('VolumeMode', 'Filesystem or Block.', ({ spec }) => spec?.volumeMode ?? unset, {
-      priority: 1,
-    }),
+    column<PersistentVolume>(
+      'VolumeMode',
+      'The volume mode: Filesystem or Block.',
+      ({ spec }) => spec?.volumeMode ?? unset,
+      {
+        priority: 1,
+      },
+    ),
   ],
 });

@@ -27,5 +27,5 @@ export function validateIscsi(iscsi: ISCSIVolumeSource | ISCSIPersistentVolumeSo
 
 function nodeName(text: string): string | undefined {
   if (names.some((form) => form.test(text))) return undefined;
-  return 'must be a name such as "iqn.2026-01.com.example:disks", or "eui." or "naa." with hexadecimal digits';
+  return 'must be an IQN such as "iqn.2026-01.com.example:disks", "eui." followed by 16 hexadecimal digits, or "naa." followed by 16 or 32 hexadecimal digits';
 }

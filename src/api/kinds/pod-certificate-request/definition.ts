@@ -30,10 +30,14 @@ export const podCertificateRequestDefinition = defineKind({
     text('ServiceAccountName', 'The service account of the pod.', ({ spec }) => spec?.serviceAccountName ?? ''),
     text('NodeName', 'The node of the pod.', ({ spec }) => spec?.nodeName ?? ''),
     text('SignerName', 'The requested signer.', ({ spec }) => spec?.signerName ?? ''),
-    text('State', 'Pending, Issued, Denied or Failed.', (request) => outcomeOf(request) ?? 'Pending'),
+    text(
+      'State',
+      'The state of the request: Pending, Issued, Denied or Failed.',
+      (request) => outcomeOf(request) ?? 'Pending',
+    ),
     text(
       'UnverifiedUserAnnotations',
-      "What the pod's author passes to the signer.",
+      "Unverified annotations that the pod's author passes to the signer.",
       ({ spec }) => formatLabels(spec?.unverifiedUserAnnotations),
       { priority: 1 },
     ),
