@@ -22,7 +22,7 @@ export const apiServiceDefinition = defineKind({
   subresources: [statusSubresource(kind)],
   allColumns: [
     nameColumn,
-    column<APIService>('Service', 'Who answers.', ({ spec }) =>
+    column<APIService>('Service', 'The Service that serves the API, or Local.', ({ spec }) =>
       spec?.service ? `${spec.service.namespace}/${spec.service.name}` : 'Local',
     ),
     column<APIService>('Available', 'Whether the API is available.', available),

@@ -20,7 +20,11 @@ export const certificateSigningRequestDefinition = defineKind({
     nameColumn,
     ageColumn,
     column<CertificateSigningRequest>('SignerName', 'The requested signer.', ({ spec }) => spec?.signerName || none),
-    column<CertificateSigningRequest>('Requestor', 'Who asks.', ({ spec }) => spec?.username ?? ''),
+    column<CertificateSigningRequest>(
+      'Requestor',
+      'The user who created the request.',
+      ({ spec }) => spec?.username ?? '',
+    ),
     column<CertificateSigningRequest>('RequestedDuration', 'The requested lifetime of the certificate.', ({ spec }) =>
       spec?.expirationSeconds === undefined ? none : humanDuration(spec.expirationSeconds * 1000),
     ),

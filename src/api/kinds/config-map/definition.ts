@@ -13,5 +13,7 @@ export const configMapDefinition = defineKind({
   namespaced: true,
   shortNames: ['cm'],
   strategy: configMapStrategy,
-  columns: [column<ConfigMap>('Data', 'Entries.', ({ data, binaryData }) => count(data) + count(binaryData))],
+  columns: [
+    column<ConfigMap>('Data', 'The number of keys.', ({ data, binaryData }) => count(data) + count(binaryData)),
+  ],
 });

@@ -15,7 +15,7 @@ export const controllerRevisionDefinition = defineKind({
   namespaced: true,
   columns: [
     column<ControllerRevision>('Controller', 'The controller that owns the revision.', controller),
-    column<ControllerRevision>('Revision', 'Its number.', ({ revision }) => revision ?? 0),
+    column<ControllerRevision>('Revision', 'The revision number.', ({ revision }) => revision ?? 0),
   ],
   strategy: typedStrategy<ControllerRevision>({
     validate: ({ revision }) => notNegative('revision', revision),

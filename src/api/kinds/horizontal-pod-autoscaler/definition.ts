@@ -25,9 +25,15 @@ export const horizontalPodAutoscalerDefinition = defineKind({
     column<HorizontalPodAutoscaler>('Targets', 'The current and target values of the metrics.', ({ spec, status }) =>
       formatMetrics(spec?.metrics, status?.currentMetrics ?? []),
     ),
-    column<HorizontalPodAutoscaler>('MinPods', 'Fewest pods.', ({ spec }) => String(spec?.minReplicas ?? unset)),
-    column<HorizontalPodAutoscaler>('MaxPods', 'Most pods.', ({ spec }) => spec?.maxReplicas ?? 0),
-    column<HorizontalPodAutoscaler>('Replicas', 'Pods now.', ({ status }) => status?.currentReplicas ?? 0),
+    column<HorizontalPodAutoscaler>('MinPods', 'The minimum number of replicas.', ({ spec }) =>
+      String(spec?.minReplicas ?? unset),
+    ),
+    column<HorizontalPodAutoscaler>('MaxPods', 'The maximum number of replicas.', ({ spec }) => spec?.maxReplicas ?? 0),
+    column<HorizontalPodAutoscaler>(
+      'Replicas',
+      'The current number of replicas.',
+      ({ status }) => status?.currentReplicas ?? 0,
+    ),
     ageColumn,
   ],
 });

@@ -15,5 +15,5 @@ export const namespaceDefinition = defineKind({
   subresources: [{ name: 'finalize', kind, verbs: ['update'] }, statusSubresource(kind)],
   fieldSelectors: { 'status.phase': fieldAt('status.phase') },
   strategy: namespaceStrategy,
-  columns: [column<Namespace>('Status', 'Phase.', ({ status }) => status?.phase ?? '')],
+  columns: [column<Namespace>('Status', 'The current phase.', ({ status }) => status?.phase ?? '')],
 });

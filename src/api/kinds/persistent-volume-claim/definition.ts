@@ -18,11 +18,11 @@ export const persistentVolumeClaimDefinition = defineKind({
   strategy: persistentVolumeClaimStrategy,
   allColumns: [
     nameColumn,
-    column<PersistentVolumeClaim>('Status', 'Phase.', ({ metadata, status }) =>
+    column<PersistentVolumeClaim>('Status', 'The current phase.', ({ metadata, status }) =>
       metadata?.deletionTimestamp ? 'Terminating' : (status?.phase ?? ''),
     ),
     column<PersistentVolumeClaim>('Volume', 'The bound volume.', ({ spec }) => spec?.volumeName ?? ''),
-    column<PersistentVolumeClaim>('Capacity', 'Size.', ({ spec, status }) =>
+    column<PersistentVolumeClaim>('Capacity', 'The size of the volume.', ({ spec, status }) =>
       spec?.volumeName ? String(status?.capacity?.storage ?? '0') : '',
     ),
     column<PersistentVolumeClaim>('Access Modes', 'The access modes of the bound volume.', ({ spec, status }) =>
@@ -30,12 +30,12 @@ export const persistentVolumeClaimDefinition = defineKind({
     ),
     column<PersistentVolumeClaim>(
       'StorageClass',
-      'Its class.',
+      'The name of the StorageClass.',
       ({ metadata, spec }) => metadata?.annotations?.[betaClass] ?? spec?.storageClassName ?? '',
     ),
     column<PersistentVolumeClaim>(
       'VolumeAttributesClass',
-      'Its attributes.',
+      'The name of the VolumeAttributesClass.',
       ({ spec }) => spec?.volumeAttributesClassName ?? unset,
     ),
     ageColumn,

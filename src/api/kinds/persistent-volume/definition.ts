@@ -18,7 +18,9 @@ export const persistentVolumeDefinition = defineKind({
   strategy: persistentVolumeStrategy,
   allColumns: [
     nameColumn,
-    column<PersistentVolume>('Capacity', 'Size.', ({ spec }) => String(spec?.capacity?.storage ?? '0')),
+    column<PersistentVolume>('Capacity', 'The size of the volume.', ({ spec }) =>
+      String(spec?.capacity?.storage ?? '0'),
+    ),
     column<PersistentVolume>('Access Modes', 'The access modes of the volume.', ({ spec }) =>
       shortAccessModes(spec?.accessModes),
     ),
@@ -27,7 +29,7 @@ export const persistentVolumeDefinition = defineKind({
       'What happens to the volume when its claim is deleted.',
       ({ spec }) => spec?.persistentVolumeReclaimPolicy ?? '',
     ),
-    column<PersistentVolume>('Status', 'Phase.', ({ metadata, status }) =>
+    column<PersistentVolume>('Status', 'The current phase.', ({ metadata, status }) =>
       metadata?.deletionTimestamp ? 'Terminating' : (status?.phase ?? ''),
     ),
     column<PersistentVolume>('Claim', 'The bound claim.', ({ spec }) =>
@@ -35,12 +37,12 @@ export const persistentVolumeDefinition = defineKind({
     ),
     column<PersistentVolume>(
       'StorageClass',
-      'Its class.',
+      'The name of the StorageClass.',
       ({ metadata, spec }) => metadata?.annotations?.[betaClass] ?? spec?.storageClassName ?? '',
     ),
     column<PersistentVolume>(
       'VolumeAttributesClass',
-      'Its attributes.',
+      'The name of the VolumeAttributesClass.',
       ({ spec }) => spec?.volumeAttributesClassName ?? unset,
     ),
     column<PersistentVolume>(
