@@ -1,4 +1,4 @@
-/** Every kind that this server serves, found by resource or by kind. */
+/** The registry of built-in kinds, with lookup by resource or by kind. */
 import { assert } from '../lib/assert.ts';
 import type { KindRegistry, ResourceDefinition } from './definition.ts';
 import { apiServiceDefinition } from './kinds/api-service/definition.ts';

@@ -14,7 +14,10 @@ type Container = Record<string | number, unknown>;
  */
 const models = new Map<string, KubernetesObject>();
 
-/** Mutates `pod`, which must be freshly decoded. Afterwards its parts are shared and must not be mutated. */
+/**
+ * Replaces parts of `pod` with the equal parts of a similar pod. `pod` must be freshly decoded, and must not be mutated
+ * afterwards.
+ */
 export function shareWithSimilarPods(pod: KubernetesObject, encodedBytes: number): void {
   if (encodedBytes > maxPodBytes) return;
   const phase = String((pod.status as { phase?: string } | undefined)?.phase);

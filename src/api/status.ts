@@ -25,7 +25,7 @@ export const reasonCodes = {
   TooManyRequests: 429,
   InternalError: 500,
   ServiceUnavailable: 503,
-  /** The server cannot finish now; a retry may help. */
+  /** The server cannot complete the request now, but a retry may succeed. */
   ServerTimeout: 500,
   Timeout: 504,
 } as const;

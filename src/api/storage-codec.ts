@@ -29,7 +29,10 @@ const comma = 0x2c;
 const quote = 0x22;
 const backslash = 0x5c;
 
-/** Needs `apiVersion` and `kind`; `metadata.resourceVersion` is left out. Does not change `object`. */
+/**
+ * Encodes an object in its stored form, without `metadata.resourceVersion`. `apiVersion` and `kind` must be set. Does
+ * not mutate `object`.
+ */
 export function encodeForStorage(object: KubernetesObject): Uint8Array {
   assert(object.apiVersion && object.kind, 'an object without apiVersion and kind cannot be stored');
   const { resourceVersion: _, ...metadata } = object.metadata ?? {};
@@ -226,7 +229,7 @@ function endOfString(json: Buffer, at: number): number {
   return next;
 }
 
-/** Members to set; those that are undefined stay as they are. */
+/** Members to set. A member whose value is undefined is left unchanged. */
 type Members = Readonly<Record<string, unknown>>;
 
 /**

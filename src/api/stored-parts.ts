@@ -1,7 +1,7 @@
 /**
  * Splits a stored object (storage-codec.ts) for responses, such as tables, that include all metadata but few other
  * fields. The metadata stays text. The parsed part omits `managedFields`, often the larger part of an object, and the
- * spec members that the kind lists.
+ * spec members that the caller names.
  */
 import { assert } from '../lib/assert.ts';
 import type { KubernetesObject } from './types.ts';

@@ -3,7 +3,7 @@ import type { ListMeta, ObjectMeta } from './generated/types/meta-v1.ts';
 
 export type { ListMeta, ObjectMeta };
 
-/** Any API object, as decoded from JSON. Objects that come out of a cache are shared: never change one, copy it. */
+/** Any API object, as decoded from JSON. Objects from a cache are shared, so copy such an object before changing it. */
 export interface KubernetesObject {
   apiVersion?: string | undefined;
   kind?: string | undefined;

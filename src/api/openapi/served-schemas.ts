@@ -5,7 +5,7 @@ import { SchemaSet } from '../schema/schema.ts';
 /** Matches the package prefix of an alpha or beta definition, such as `io.k8s.api.GROUP.v1beta1`. */
 const offByDefault = /^.+\.v\d+(?:alpha|beta)\d+(?=\.\w+$)/;
 
-/** Returns the schemas without the alpha and beta versions that have no served resource. */
+/** Returns the schemas without the definitions of alpha and beta API versions in which no resource is served. */
 export function servedSchemas(schemas: SchemaSet, resources: readonly Pick<ResourceDefinition, 'schema'>[]): SchemaSet {
   const versionOf = (definition: string) => offByDefault.exec(definition)?.[0];
   const served = new Set(resources.map(({ schema }) => versionOf(schema)));

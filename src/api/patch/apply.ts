@@ -14,7 +14,10 @@ import { applyStrategicMergePatch } from './strategic-merge-patch.ts';
  */
 export type PatchKind = 'json' | 'merge' | 'strategic';
 
-/** Maps each media type to its patch kind. `apply` is handled elsewhere, because it depends on field ownership. */
+/**
+ * Maps each media type to its patch kind. Server-side apply (`apply`) is handled elsewhere, because it depends on field
+ * ownership.
+ */
 const mediaTypes: Readonly<Record<string, PatchKind | 'apply'>> = {
   'application/json-patch+json': 'json',
   'application/merge-patch+json': 'merge',

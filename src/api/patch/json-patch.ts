@@ -5,8 +5,8 @@ import { isRecord } from './merge-patch.ts';
 
 export const maxJsonPatchOperations = 10_000;
 /**
- * The total size that `copy` operations may add. Otherwise a few dozen copies that each double the object would exhaust
- * memory.
+ * The total size that `copy` operations may add. Without a limit, a few dozen copies that each double the object would
+ * exhaust memory.
  */
 export const maxCopiedBytes = 3 * 1024 * 1024;
 

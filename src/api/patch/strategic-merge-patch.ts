@@ -87,7 +87,10 @@ function mergeObject(schemas: SchemaSet, schema: Schema | undefined, target: Jso
   return result;
 }
 
-/** Returns undefined if the field should be absent, because the patch has a directive but no target to apply it to. */
+/**
+ * Returns the merged value. Returns undefined, which omits the field, if the patch has a `$patch` directive but no
+ * target to apply it to.
+ */
 function mergeValue(
   schemas: SchemaSet,
   schema: Schema | undefined,
@@ -139,7 +142,8 @@ function mergeList(schemas: SchemaSet, schema: Schema, target: unknown[], patch:
     if (index < 0) result.push(plainObject(element, true));
     else result[index] = mergeObject(schemas, items, result[index] as Json, element);
   }
-  // As in Kubernetes, the patch's order wins, so added elements come before those that only the target has.
+  // As in Kubernetes, the elements that the patch names follow the patch's order. An added element comes first, or
+  // directly after the element that precedes it in the patch.
   return orderElements(result, elements, before, key);
 }
 
@@ -168,8 +172,8 @@ function retainKeys(target: Json, keys: unknown, values: ReadonlyMap<string, unk
 }
 
 /**
- * Copies a patch object without directives and nulls. With `wholly`, nested objects are kept even if they carry a
- * directive.
+ * Copies a patch object without directives and nulls. Nested objects that carry a `$patch` directive are dropped unless
+ * `wholly` is set.
  */
 function plainObject(patch: Json, wholly: boolean): Json {
   const result: Json = {};

@@ -1,4 +1,4 @@
-/** Orders the elements of a merged list for `$setElementOrder`. */
+/** Orders the elements of a merged list by `$setElementOrder` or by their order in the patch. */
 import { isRecord } from './merge-patch.ts';
 
 /**

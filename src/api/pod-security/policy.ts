@@ -60,7 +60,8 @@ export function policyOf(labels: Readonly<Record<string, string>> | undefined): 
   if (labels[`${domain}warn`] !== undefined || !isSound || compareLevels(enforce.level, warn.level) <= 0) {
     return { policy: { enforce, audit, warn }, errors };
   }
-  // Without a warn label, warn at the enforced level, so that workloads get warnings before their pods are rejected.
+  // Without a warn label, warn at the enforced level, so that creating a workload returns a warning if its pods would
+  // be rejected.
   const version = labels[`${domain}warn-version`] === undefined ? enforce.version : warn.version;
   return { policy: { enforce, audit, warn: { level: enforce.level, version } }, errors };
 }

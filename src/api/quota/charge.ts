@@ -13,7 +13,7 @@ export class QuotaRefusal extends Error {}
 
 export interface ChargedQuota {
   readonly quota: ResourceQuota;
-  /** Its new `status.used`. */
+  /** The quota's new `status.used`. */
   readonly used: Readonly<Record<string, string>>;
 }
 

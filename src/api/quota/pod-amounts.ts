@@ -1,4 +1,7 @@
-/** Returns a pod's exact requests or limits in their original notation, by the rules of `pod-resources.ts`. */
+/**
+ * Returns a pod's total requests or limits as exact quantities that keep their notation. Follows the rules of
+ * `pod-resources.ts`.
+ */
 
 import type { Pod, PodSpec, ResourceRequirements } from '../generated/types/core-v1.ts';
 import { isPodLevelResource } from '../meta/pod-resources.ts';

@@ -68,8 +68,8 @@ export const podEvaluator: Evaluator = {
 };
 
 /**
- * Whether the name is `requests.` followed by huge pages, a DeviceClass resource or an extended resource. A quota
- * cannot restrict the limits of these resources.
+ * Whether the name is `requests.` followed by huge pages, a DeviceClass resource or an extended resource. A quota can
+ * restrict only the requests of these resources, not their limits.
  */
 function isQuotaRequest(resource: string): boolean {
   if (!resource.startsWith('requests.')) return false;

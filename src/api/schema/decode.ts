@@ -1,12 +1,13 @@
 /**
- * From parsed JSON to a well-typed object, by schema: the counterpart of Go's decoding into structs, with its outcomes.
+ * Decodes parsed JSON into a well-typed object according to a schema, with the same results as Go's decoding into
+ * structs.
  *
- * - A value of the wrong type is an error that names struct, path and type as Go does.
- * - Fields that the schema does not know are dropped and reported (`unknown field "spec.foo"`).
- * - null means absent; inside lists and maps of scalars it means the zero value.
- * - Empty values that Kubernetes leaves out when it writes are absent (`hostNetwork: false`, `labels: {}`).
- * - Absent fields whose schema has a scalar default other than the zero value get it (a port's protocol: TCP).
- * - Quantities and timestamps come out in canonical form, base64 is checked.
+ * - A value of the wrong type is an error that names the struct, path and type, as in Go.
+ * - Unknown fields are dropped and reported (`unknown field "spec.foo"`).
+ * - A null field counts as absent. In a list or map, null becomes the zero value.
+ * - Empty values that Kubernetes omits when it serializes are dropped (`hostNetwork: false`, `labels: {}`).
+ * - An absent field gets its schema's scalar default, unless that is the zero value (a port's protocol becomes TCP).
+ * - Quantities and timestamps are converted to canonical form, and base64 is validated.
  *
  * The result shares nothing with the input except free-form parts (RawExtension, JSON, managed fields).
  */
@@ -15,7 +16,7 @@ import { isEmpty } from './empty-fields.ts';
 import { goDefinition, goType, jsonKind } from './go-type.ts';
 import { type Schema, type SchemaSet, specialTypes } from './schema.ts';
 
-/** A value that cannot be decoded; `message` is Go's. */
+/** Thrown for a value that cannot be decoded. The message imitates Go's. */
 export class DecodeError extends Error {
   override readonly name = 'DecodeError';
 }
@@ -106,7 +107,8 @@ class Decoder {
         ? inner
         : this.#value(schema, inner, { struct, outer: place, step: `.${key}`, isField: true });
       if (isEmpty(decoded) && this.#schemas.omittedWhenEmpty(name).has(key)) {
-        // Keep an empty managedFields list, which requests a reset. See `src/api/managed-fields`.
+        // Keep an empty managedFields list, with which a client asks to clear the managed fields. See
+        // `src/api/managed-fields`.
         const isReset = key === 'managedFields' && pathOf(place) === 'metadata';
         if (!isReset) continue;
       }
@@ -165,7 +167,7 @@ class Decoder {
   }
 }
 
-/** `__proto__` as a label key must become a key, not a prototype. */
+/** Sets an own property. A plain assignment to the key `__proto__` would set the prototype instead. */
 function setKey(target: Record<string, unknown>, key: string, value: unknown): void {
   if (key === '__proto__')
     Object.defineProperty(target, key, { value, enumerable: true, configurable: true, writable: true });

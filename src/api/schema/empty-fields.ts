@@ -22,7 +22,10 @@ const writtenEmpty = new Set([
   'io.k8s.api.storage.v1.CSINodeDriver.topologyKeys',
 ]);
 
-/** The fields of a definition that are left out when empty. None for definitions that are not Kubernetes' own. */
+/**
+ * Returns the fields of a definition that are omitted when empty. The set is empty for a definition that does not come
+ * from Kubernetes.
+ */
 export function fieldsOmittedWhenEmpty(definition: string, schema: Schema): ReadonlySet<string> {
   const omitted = new Set<string>();
   const collect = (message: string): void => {

@@ -29,7 +29,7 @@ export interface Schema {
   readonly 'x-kubernetes-unions'?: unknown;
 }
 
-/** Definitions that the schema language cannot describe fully: each has its own decoding. */
+/** Definitions that a schema cannot describe fully. The decoder has a special case for each. */
 export const specialTypes = {
   quantity: 'io.k8s.apimachinery.pkg.api.resource.Quantity',
   intOrString: 'io.k8s.apimachinery.pkg.util.intstr.IntOrString',
@@ -55,7 +55,8 @@ export class SchemaSet {
   }
 
   /**
-   * Name of the definition of a kind, by its `x-kubernetes-group-version-kind`; undefined for a kind that is not known.
+   * Returns the name of the definition whose `x-kubernetes-group-version-kind` matches, or undefined for an unknown
+   * kind.
    */
   definitionOfKind(apiVersion: string, kind: string): string | undefined {
     if (!this.#byKind) {
@@ -93,7 +94,8 @@ export class SchemaSet {
   }
 
   /**
-   * Follows `$ref` to the definition's body. Patch and list markers beside a `$ref` stay with the caller's `schema`.
+   * Returns the definition that `$ref` names, or `schema` itself if it has no `$ref`. Patch and list markers next to
+   * the `$ref` are not copied to the result.
    */
   resolve(schema: Schema): Schema {
     return schema.$ref === undefined ? schema : this.get(schema.$ref);

@@ -44,7 +44,7 @@ const sources =
   'awsElasticBlockStore azureDisk azureFile cephfs cinder fc flexVolume flocker gcePersistentDisk gitRepo glusterfs ' +
   'photonPersistentDisk portworxVolume quobyte rbd scaleIO storageos vsphereVolume';
 
-/** Fields without effect, each with a part of a pod spec that uses it. */
+/** Fields that have no effect and cause a warning, each with a fragment of a pod spec that sets the field. */
 const warned: Record<string, object> = {
   ...Object.fromEntries(sources.split(' ').map((source) => [`core.v1.Volume.${source}`, volume({ [source]: {} })])),
   'core.v1.ISCSIVolumeSource.chapAuthDiscovery': volume({ iscsi: { chapAuthDiscovery: true } }),
@@ -69,7 +69,7 @@ const notInput = ['apiVersion', 'kind', 'status'].map((name) => `core.v1.Persist
 const implemented = new Map(linesOf('implemented-fields.txt').map((line) => line.split(' ') as [string, string]));
 const nameOf = (field: string) => field.slice(field.lastIndexOf('.') + 1);
 
-/** Every field below the roots, without descending into those that are not implemented. */
+/** Returns every field that is reachable from `roots`, without descending into fields that are not implemented. */
 function reachableFields(): string[] {
   const types = new Set(roots.map((root) => `io.k8s.api.${root}`));
   const fields: string[] = [];

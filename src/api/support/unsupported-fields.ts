@@ -1,13 +1,14 @@
 /**
- * Warnings for fields that are stored but have no effect. They are not refused, because stored workloads must be able
- * to replace their pods. `support.test.ts` checks that every field is either implemented or warned about.
+ * Warnings for fields that are stored but have no effect. The fields are not rejected, because existing workloads that
+ * set them could then no longer replace their pods. `support.test.ts` checks that every field of pods, Services and
+ * workloads is classified.
  */
 import type { PersistentVolumeClaimSpec, PodSpec, Volume } from '../generated/types/core-v1.ts';
 import { containersOf } from '../kinds/pod/placed-containers.ts';
 
 /**
  * Volume sources that Kubernetes supports, but Trimast's agent cannot mount. Sources that Kubernetes has retired get
- * its own deprecation warnings instead.
+ * Kubernetes' deprecation warnings instead.
  */
 const unsupportedSources = [
   'awsElasticBlockStore',

@@ -34,7 +34,7 @@ export const nameColumn: Column = column<KubernetesObject>(
   { format: 'name' },
 );
 
-/** Age since creation, as `5d3h`; `<unknown>` without a creation timestamp. */
+/** The age since creation, such as `5d3h`, or `<unknown>` without a creation timestamp. */
 export const ageColumn: Column = column<KubernetesObject>('Age', 'Time since the object was created.', ({ metadata }) =>
   ageOf(metadata?.creationTimestamp),
 );

@@ -7,7 +7,7 @@ export const none = '<none>';
 export const unknown = '<unknown>';
 export const unset = '<unset>';
 
-/** Joined with commas, `<none>` when there are none. */
+/** Joins the items with commas, or returns `<none>` if there are none. */
 export function joined(items: readonly string[] | undefined): string {
   return items && items.length > 0 ? items.join(',') : none;
 }

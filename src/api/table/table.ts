@@ -4,11 +4,11 @@ import type { KubernetesObject, ListMeta } from '../types.ts';
 
 /** The part of the object that is included with each row. */
 export type IncludeObject = 'Metadata' | 'Object' | 'None';
-/** Both versions have the same shape. */
+/** The version of `meta.k8s.io`. Both versions have the same shape. */
 export type MetaVersion = 'v1' | 'v1beta1';
 
 export interface TableOptions {
-  /** Default Metadata. */
+  /** Defaults to `Metadata`. */
   readonly includeObject?: IncludeObject | undefined;
   /** The current wall-clock time, used to compute ages. */
   readonly nowMs: number;

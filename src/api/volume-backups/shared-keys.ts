@@ -1,8 +1,8 @@
 import { backupGroup } from './types.ts';
 
 /**
- * A policy annotation: "true" if the S3 keys given to nodes can also access the state backups. The leader keeps it
- * current.
+ * An annotation on the VolumeBackupPolicy: "true" if the S3 keys given to nodes can also access the backups of the
+ * cluster state. The leader keeps the annotation up to date.
  */
 export const sharedKeysAnnotation = `${backupGroup}/keys-reach-state-backups`;
 

@@ -15,7 +15,7 @@ export const backupResources = {
 export const policyName = 'default';
 /** Holds the repository's password and the S3 credentials. */
 export const repositorySecret = { namespace: 'kube-system', name: 'volume-backup' } as const;
-/** A claim on which this is "true" is not backed up. */
+/** A claim with this annotation set to "true" is not backed up. */
 export const skipAnnotation = `${backupGroup}/skip`;
 /**
  * A claim annotation that names the VolumeTransfer in progress for the claim. While it is set, the scheduler does not
@@ -95,7 +95,10 @@ export interface PolicyStatus {
   readonly firstRepository?: string | undefined;
   /** The retention that was last applied. */
   readonly appliedKeep?: string | undefined;
-  /** The generation at the last check, the number of checks without an error, and when the last of those ended. */
+  /**
+   * The policy's generation at the last check of the repository's data, the number of checks that found no error, and
+   * when the last of those ended.
+   */
   readonly checkedGeneration?: number | undefined;
   readonly checks?: number | undefined;
   readonly checkedAt?: string | undefined;
@@ -131,7 +134,7 @@ export interface BackupStatus {
   readonly startedAt?: string | undefined;
   readonly finishedAt?: string | undefined;
   readonly progress?: string | undefined;
-  /** The term of the repository's owner at the last attempt that ended, and at the last success. */
+  /** The policy's `status.term` when the last attempt ended, and at the last success. */
   readonly term?: number | undefined;
   readonly successTerm?: number | undefined;
   /** The error of the last failure. It remains until the next success. */

@@ -10,7 +10,10 @@ export interface Home {
 /** Matches label keys that identify a single node, from any driver. */
 const namesNode = /(hostname|node|nodename)$/i;
 
-/** Returns undefined if the volume is not tied to a single node. */
+/**
+ * Returns the node to which the volume's node affinity ties it, or undefined if the volume is not tied to a single
+ * node.
+ */
 export function homeOf({ spec }: PersistentVolume, nodes: readonly Node[]): Home | undefined {
   const [term, ...others] = spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
   const expression = term?.matchExpressions?.find(

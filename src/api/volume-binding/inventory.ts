@@ -1,6 +1,6 @@
 /**
- * Differences between the nodes' disks and the PersistentVolumes, as the leader records them in annotations. Pure.
- * They are only reported: nothing is deleted because of them.
+ * Differences between the nodes' disks and the PersistentVolumes, as the leader records them in annotations. The
+ * differences are only reported: nothing is deleted because of them. Pure.
  */
 import type { PersistentVolume, PersistentVolumeClaim } from '../generated/types/core-v1.ts';
 import type { CSINode } from '../generated/types/storage-v1.ts';
@@ -41,7 +41,10 @@ export function describeDataProblem(problem: DataProblem, node: string, claim?: 
     : `Its data is on no disk of node ${node}: restore it from a backup with "trimast volume backup restore ${name} -n ${namespace}", or start empty with "trimast volume give-up ${node}".`;
 }
 
-/** Nodes can write their CSINode, so entries that are not well-formed are dropped. */
+/**
+ * Returns the orphaned volumes that the CSINode's annotation lists. Malformed entries are dropped, because a node can
+ * write anything to its own CSINode.
+ */
 export function orphansOf({ metadata }: CSINode): OrphanedVolume[] {
   try {
     const entries: unknown = JSON.parse(metadata?.annotations?.[orphansAnnotation] ?? '[]');

@@ -8,7 +8,10 @@ import { claimClass, claimSize, isReservedFor, volumeClass, volumeSize } from '.
 export interface Choice {
   /** If set, only volumes accessible from this node are considered. */
   readonly node?: SelectableNode | undefined;
-  /** Considers only volumes that are pre-bound to the claim. Others must wait until its first consumer is scheduled. */
+  /**
+   * If set, only volumes that are pre-bound to the claim are considered. Any other binding must wait until the claim's
+   * first consumer is scheduled.
+   */
   readonly onlyReserved?: boolean | undefined;
   /** Excludes volumes that were just assigned to another claim. */
   readonly isTaken?: ((volume: PersistentVolume) => boolean) | undefined;

@@ -1,4 +1,4 @@
-/** Short forms for the schemas of {@link snapshotDefinitions}. */
+/** Helpers for writing the schemas of CustomResourceDefinitions, such as {@link snapshotDefinitions}. */
 import type { JSONSchemaProps } from '../generated/types/apiextensions-v1.ts';
 
 type Fields = Record<string, JSONSchemaProps>;

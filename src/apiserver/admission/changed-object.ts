@@ -32,7 +32,8 @@ export function decodeChanged(
 }
 
 /**
- * Replaces the request's object with `changed`, and returns whether they differed.
+ * Converts `changed` to the stored version and replaces the request's object with it. Returns whether the object
+ * changed.
  *
  * @throws ApiError if a conversion fails
  */

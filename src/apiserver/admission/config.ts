@@ -1,6 +1,4 @@
-/**
- * `apiServer.admission` in master.json: the optional plugins, and the Pod Security levels of namespaces without labels.
- */
+/** `apiServer.admission` in master.json: the optional plugins, and the default Pod Security levels and exemptions. */
 import { type Level, levels, policyOf } from '../../api/pod-security/policy.ts';
 import { type FieldsOf, largest, type Value } from '../../lib/config/fields.ts';
 

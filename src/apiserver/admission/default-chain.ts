@@ -48,8 +48,8 @@ export interface DefaultAdmissionOptions extends WebhookOptions, OptionalKinds {
 
 export function defaultAdmission(options: DefaultAdmissionOptions): readonly AdmissionPlugin[] {
   const { store, others, clock, authorizer, upgrade, config = {} } = options;
-  // During an upgrade, mutating policies apply only if their v1beta1 API is enabled. Otherwise an older master ignores
-  // them, and all masters must admit requests identically.
+  // During an upgrade, mutating policies apply only if their v1beta1 API is enabled. If it is not, a master of the
+  // older release ignores the policies, and all masters must admit requests identically.
   const appliesPolicies = () => options.mutatingAdmissionPolicies === true || upgrade?.isFinished() !== false;
   return [
     namespaceLifecycle,

@@ -114,7 +114,7 @@ function resourcesOf({ resources }: Container): Resources {
   return { requests: amountsOf(resources?.requests), limits: amountsOf(resources?.limits) };
 }
 
-/** Decoding has already converted every quantity to its canonical string. */
+/** The cast is safe, because decoding has already converted every quantity to its canonical string. */
 function amountsOf(quantities: Readonly<Record<string, Quantity>> | undefined): Amounts {
   return (quantities ?? {}) as Amounts;
 }
@@ -139,7 +139,10 @@ function violations(item: LimitRangeItem, { requests, limits }: Resources): stri
   ];
 }
 
-/** The amounts in `must` are required and must satisfy the bound. Those in `other` are checked only if present. */
+/**
+ * Returns the violations of the item's minimum or maximum. The amounts in `must` are required and must satisfy the
+ * bound. The amounts in `other` are checked only if present.
+ */
 function bounds(item: LimitRangeItem, bound: 'min' | 'max', other: Amounts, must: [string, Amounts]): string[] {
   const [name, amounts] = must;
   const otherName = name === 'request' ? 'limit' : 'request';

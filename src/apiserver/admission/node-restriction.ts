@@ -31,7 +31,7 @@ const rules: Readonly<Record<string, NodeRule>> = {
 
 const grantsNothing: Authorizer = { authorize: () => ({ allowed: false, reason: '' }) };
 
-/** `authorizer` decides on token audiences and signers that a pod does not name. */
+/** `authorizer` decides whether a node may use token audiences and signers that the pod does not name. */
 export function nodeRestriction(store: Pick<Store, 'get'>, authorizer: Authorizer = grantsNothing): AdmissionPlugin {
   return {
     name: 'NodeRestriction',

@@ -18,7 +18,7 @@ interface Account {
 export class Reinvocations {
   readonly #accounts = new WeakMap<AdmissionRequest, Account>();
 
-  /** Called at the start of each round in which the plugin has a webhook or policy to run. */
+  /** Starts a round of mutation. Called only if the plugin has a webhook or policy to run for the request. */
   enter(request: AdmissionRequest): Round {
     const account = this.#accounts.get(request) ?? { asked: new Set(), again: new Set() };
     this.#accounts.set(request, account);

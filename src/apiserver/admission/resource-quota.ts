@@ -103,7 +103,10 @@ function contextOf(store: QuotaStore, namespace: string): QuotaContext {
   };
 }
 
-/** Serializes the charged writes of each namespace, because concurrent ones would only conflict with each other. */
+/**
+ * Serializes the writes that are charged to a namespace's quotas. Concurrent writes would conflict on the quota objects
+ * and have to retry.
+ */
 class Turns {
   readonly #last = new Map<string, { readonly done: Promise<void>; waiting: number }>();
 

@@ -30,7 +30,7 @@ export interface AdmissionRequest {
   readonly oldObject?: KubernetesObject | undefined;
   /** The kind of `object`, if it differs from the definition's kind. */
   readonly kind?: GroupVersionKind | undefined;
-  /** An UPDATE that was authorized with the verb `patch`. */
+  /** Whether this UPDATE was authorized with the verb `patch`. */
   readonly isPatch?: boolean | undefined;
   /** The client's request options. */
   readonly options?: WriteRequestOptions | DeleteRequest | undefined;
@@ -41,7 +41,7 @@ export interface AdmissionRequest {
   readonly annotate?: ((key: string, value: string) => void) | undefined;
   /** Accumulates the time that the request has waited for webhooks. */
   readonly elsewhere?: { ms: number } | undefined;
-  /** Set by the chain for the webhook and policy plugins. */
+  /** The state of reinvocation. The admission chain sets it, and the webhook and policy plugins use it. */
   reinvocation?: Reinvocation | undefined;
   /** Set by a validating plugin: a charge that commits atomically with the write. */
   charge?: Charge | undefined;

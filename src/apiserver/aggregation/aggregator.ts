@@ -1,7 +1,7 @@
 /**
  * Proxies requests to aggregated API servers. The user is sent in headers, which the server trusts because this master
- * presents the front proxy's certificate. The server is verified with the APIService's `caBundle` and the name
- * `SERVICE.NAMESPACE.svc`.
+ * presents the front proxy's certificate. Unless the APIService sets `insecureSkipTLSVerify`, the server is verified
+ * with the APIService's `caBundle` and the name `SERVICE.NAMESPACE.svc`.
  */
 
 import type { IncomingMessage } from 'node:http';
@@ -122,7 +122,10 @@ export class Aggregator {
 /** The default user for fetching documents. */
 const aggregatorUser: UserInfo = { name: 'system:kube-aggregator', groups: ['system:masters'] };
 
-/** Keys of `extra` are percent-encoded, because they may contain characters that header names do not allow. */
+/**
+ * Returns the headers that identify the user. Keys of `extra` are percent-encoded, because they may contain characters
+ * that header names do not allow.
+ */
 export function identityHeaders({ name, uid, groups, extra = {} }: UserInfo): Record<string, string | string[]> {
   const headers: Record<string, string | string[]> = { 'x-remote-user': writeHeaderText(name) };
   if (uid) headers['x-remote-uid'] = writeHeaderText(uid);

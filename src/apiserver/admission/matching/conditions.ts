@@ -10,8 +10,8 @@ const costBudget = 2_500_000;
 
 export interface ConditionMatcher {
   /**
-   * Throws or rejects with a ConditionError if a condition cannot be evaluated, no other condition is false, and the
-   * failure policy is not Ignore.
+   * Whether all conditions are true. Throws or rejects with a ConditionError if a condition cannot be evaluated, no
+   * other condition is false, and the failure policy is not Ignore.
    */
   match(input: ExpressionInput): boolean | Promise<boolean>;
 }

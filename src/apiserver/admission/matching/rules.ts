@@ -23,7 +23,8 @@ const exempt = new Set([
 ]);
 
 /**
- * Admission configuration is exempt from webhooks and policies, so that a broken one can always be repaired or deleted.
+ * Admission configuration is exempt from webhooks and policies, so that a broken webhook or policy can always be
+ * repaired or deleted.
  */
 export function isExempt({ group, resource }: { readonly group: string; readonly resource: string }): boolean {
   return group === 'admissionregistration.k8s.io' && exempt.has(resource);

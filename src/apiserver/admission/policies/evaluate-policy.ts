@@ -25,7 +25,10 @@ export interface Verdict {
 
 const nothing: Verdict = { denials: [], failures: [], auditAnnotations: [] };
 
-/** Errors in expressions are not thrown. The failure policy determines whether they appear in the verdict. */
+/**
+ * Evaluates the policy. Errors in expressions are not thrown: they appear in the verdict unless the failure policy is
+ * Ignore.
+ */
 export async function evaluatePolicy(policy: CompiledPolicy, input: ExpressionInput): Promise<Verdict> {
   const fail = (message: string): Verdict =>
     policy.failurePolicy === 'Ignore' ? nothing : { ...nothing, denials: [{ index: 0, message, reason: undefined }] };

@@ -43,7 +43,10 @@ export interface Invocation {
   budget: number;
 }
 
-/** Returns the error messages of failed mutations. The other mutations still take effect. */
+/**
+ * Applies the mutations, and returns the error messages of failed conditions and mutations. Successful mutations take
+ * effect even if others fail.
+ */
 export async function invoke(
   options: MutatingPolicyOptions,
   invocation: Invocation,

@@ -22,7 +22,7 @@ const ruleFor = (resource: string, group = '', operations = ['CREATE', 'UPDATE']
   resourceRules: [{ operations, apiGroups: [group], apiVersions: ['v1'], resources: [resource] }],
 });
 
-/** An expression that is true and costs 350,000 units. */
+/** An expression that evaluates to true and costs 350,000 CEL cost units. */
 const check = 'authorizer.path("/healthz").check("get").allowed()';
 
 interface Policy extends Partial<MutatingAdmissionPolicySpec> {

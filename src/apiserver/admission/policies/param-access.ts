@@ -51,7 +51,10 @@ interface Spec {
   readonly paramRef?: ParamRef;
 }
 
-/** Returns undefined if the object references no parameters, or the reference is unchanged. */
+/**
+ * Returns the permission that the author needs, or undefined if the object references no parameters or the reference is
+ * unchanged.
+ */
 function accessOf({ store }: PolicyOptions, { definition, object, oldObject }: AdmissionRequest): Access | undefined {
   const { paramKind, policyName = '', paramRef } = specOf(object);
   const old = specOf(oldObject);

@@ -5,7 +5,7 @@ import type { Schema, SchemaSet } from '../../../api/schema/schema.ts';
 /** Field names by schema name. */
 export type AddedFields = Readonly<Record<string, readonly string[]>>;
 
-/** Field names from the object's root. `*` is every item of a list or value of a map. */
+/** Field names from the object's root. `*` stands for every item of a list or every value of a map. */
 export type FieldPath = readonly string[];
 
 export function addedFieldsOf(release: string): AddedFields {

@@ -1,6 +1,7 @@
 /**
  * Until every master serves Kubernetes 1.37, nothing is stored that an older master would drop, misread or not enforce.
- * New status fields are left out, so that agents and controllers keep working. Everything else that is new is refused.
+ * New status fields are dropped, so that agents and controllers keep working. New boolean fields are dropped if they
+ * are false. Any other new field, value or kind is rejected.
  */
 import type { ResourceDefinition } from '../../../api/definition.ts';
 import type { OptionalKinds } from '../../../api/registry.ts';

@@ -65,7 +65,11 @@ export async function callHook(
   return answer;
 }
 
-/** @throws ApiError Forbidden if a match condition cannot be evaluated and the failure policy is Fail */
+/**
+ * Whether the request satisfies the webhook's match conditions.
+ *
+ * @throws ApiError Forbidden if a match condition cannot be evaluated and the failure policy is Fail
+ */
 export async function isOfInterest(
   conditions: ConditionMatcher,
   request: AdmissionRequest,
