@@ -12,7 +12,7 @@ function randomJson(prng: Prng, depth: number): string {
   return `{${keys.map((key) => `"${key}":${randomJson(prng, depth - 1)}`)}}`;
 }
 
-test('shareParts preserves both values and returns whether they are equal', () => {
+test('shareParts() changes the content of neither value and returns whether they are equal', () => {
   const prng = new Prng(1);
   for (let round = 0; round < 5_000; round++) {
     const texts = [randomJson(prng, 2), randomJson(prng, 2)];
@@ -22,7 +22,7 @@ test('shareParts preserves both values and returns whether they are equal', () =
   }
 });
 
-test('shareWithSimilarPods() shares equal parts among interleaved pods of one owner, but not with large pods or copies', () => {
+test('shareWithSimilarPods() shares equal parts between pods of one owner, but not with a large pod or a copyJson() copy', () => {
   const pod = (name: string, uid: string) => ({
     metadata: { name, ownerReferences: [{ apiVersion: 'v1', kind: 'Owner', name: uid, uid }] },
     spec: { nodeName: name, containers: [{ name: 'main', image: uid }] },

@@ -28,7 +28,7 @@ test('encodeForStorage() puts apiVersion, kind, metadata first and drops the res
   expect(pod.metadata.resourceVersion).toBe('4');
 });
 
-test('withResourceVersion() equals parsing, setting and encoding', () => {
+test('withResourceVersion() inserts the resource version, also into empty metadata', () => {
   const bytes = encodeForStorage(pod);
   expect(JSON.parse(withResourceVersion(bytes, 77n).toString())).toEqual(decodeStored(bytes, 77));
   const bare = encodeForStorage({ apiVersion: 'v1', kind: 'Pod' });
@@ -84,7 +84,7 @@ test('decodes managedFields and the rest separately for arbitrary content', () =
   );
 });
 
-test('withMembers() equals encoding the changed object, whatever else is in it', () => {
+test('withMembers() yields the same bytes as encoding the changed object, or undefined without a spec', () => {
   // Use few names, so that the members being set often exist already.
   const members = fc.dictionary(
     fc.stringMatching(/^[a-c][A-Bb]?$/),
@@ -112,7 +112,7 @@ test('decodeHead() rejects input that is truncated anywhere before the end of th
   for (let length = 0; length < metadataEnd; length++) expect(() => decodeHead(bytes.subarray(0, length), 7)).toThrow();
 });
 
-test('canonicalJson() reads back as the value and does not depend on key order', () => {
+test('canonicalJson() parses back to the original value and does not depend on key order', () => {
   fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       const plain = JSON.parse(JSON.stringify(value));
@@ -145,7 +145,7 @@ test('encodeChanged() handles unchanged, changed and removed managed fields', ()
   }
 });
 
-test('encodeChanged() equals encoding the changed object, whatever it has in common with the old one', () => {
+test('encodeChanged() yields the same bytes as encodeForStorage(), whichever members are unchanged', () => {
   const member = fc.constantFrom('data', 'spec', 'status', 'type', 'webhooks', 'a', 'z');
   const members = fc.dictionary(member, fc.jsonValue(), { noNullPrototype: true });
   fc.assert(

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { createKindRegistry } from '../registry.ts';
 import { descriptionOf } from './descriptions.ts';
 
-test('every built-in kind is described', () => {
+test('every built-in kind has a description', () => {
   const schemas = createKindRegistry({ mutatingAdmissionPolicies: true }).definitions.map(({ schema }) => schema);
   const missing = schemas.filter((schema) => !descriptionOf(schema)?.about);
   expect(missing, 'run node tools/kinds/generate-descriptions.ts').toEqual([]);

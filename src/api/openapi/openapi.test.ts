@@ -24,7 +24,7 @@ const openApi = createOpenApi(builtInSchemas(), registry.definitions, 'v1.37.0')
 const index = openApi.index() as { paths: Record<string, { serverRelativeURL: string }> };
 const read = (path: string) => JSON.parse(openApi.document(path)!.bytes.toString()) as Document;
 
-test('the index names a document for each group-version, by its hash', () => {
+test("the index lists served group-versions with the document's hash in the URL, and an unserved one has no document", () => {
   expect(Object.keys(index.paths)).toContain('api/v1');
   expect(Object.keys(index.paths)).toContain('apis/apps/v1');
   const { hash } = openApi.document('apis/apps/v1')!;
@@ -43,7 +43,7 @@ describe.each(Object.keys(index.paths))('%s', (path) => {
     for (const reference of references) expect(document.components.schemas).toHaveProperty([reference]);
   });
 
-  test('has no empty list or map that Go clients would drop', () => {
+  test('has no empty "parameters", "properties" or "required", which Go clients would drop', () => {
     expect(JSON.stringify(document).match(/"(parameters|properties|required)":(\[\]|\{\})/g)).toBeNull();
   });
 

@@ -23,7 +23,7 @@ const names = (object: Patched) => object.spec.containers.map((item) => item.nam
 describe('merge patch', () => {
   const json = fc.jsonValue({ maxDepth: 3 }).map((value) => JSON.parse(JSON.stringify(value)));
 
-  test('is idempotent, and the empty patch changes no object', () => {
+  test('is idempotent, and an empty patch leaves an object unchanged', () => {
     fc.assert(
       fc.property(json, json, (target, patch) => {
         const once = applyMergePatch(target, patch);
@@ -87,7 +87,7 @@ describe('JSON patch', () => {
 });
 
 describe('strategic merge patch', () => {
-  test('puts added elements before the elements that the patch does not mention', () => {
+  test('puts an added element first, or after the element that precedes it in the patch', () => {
     expect(names(strategic(pod(container('a'), container('b')), pod(container('c'))))).toEqual(['c', 'a', 'b']);
     const both = strategic(pod(container('a'), container('b')), pod({ name: 'b', image: 'b:2' }, container('c')));
     expect(names(both)).toEqual(['a', 'b', 'c']);
@@ -112,7 +112,7 @@ describe('strategic merge patch', () => {
     expect(() => strategic(labels, { metadata: { $patch: 'frob' } })).toThrow(expect.objectContaining({ code: 400 }));
   });
 
-  test('$setElementOrder orders named elements and keeps the others where they were', () => {
+  test('$setElementOrder orders the elements that it names, and an unnamed element stays before its original successor', () => {
     const target = pod(container('a'), container('x'), container('b'));
     const patch = {
       spec: {

@@ -24,11 +24,11 @@ function judged(level: Level, spec: PodSpec, version = Infinity, annotations?: R
   return describeViolations(violations({ level, version }, { annotations }, spec));
 }
 
-test('a hardened pod is fine at every level', () => {
+test('a hardened pod passes every level', () => {
   for (const level of ['privileged', 'baseline', 'restricted'] as const) expect(judged(level, podWith({}))).toBe('');
 });
 
-test('privileged allows everything', () => {
+test('the privileged level allows a privileged container on the host network', () => {
   expect(judged('privileged', podWith({ hostNetwork: true }, { privileged: true }))).toBe('');
 });
 

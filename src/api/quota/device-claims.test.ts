@@ -39,7 +39,7 @@ test('a ResourceClaim is charged under its DeviceClass and under both extended r
   });
 });
 
-test('only one claim per pod is exempt from the extended resource usage already charged to the pod', () => {
+test('only one ResourceClaim per pod is not charged for extended resources that are already charged to the pod', () => {
   const [first, second] = [claimOf('first', 'u'), claimOf('second', 'u')];
   const naming = {
     ...pod,
@@ -54,7 +54,7 @@ test('only one claim per pod is exempt from the extended resource usage already 
   expect(all.map((one) => one[`requests.${resource}`])).toEqual([undefined, '2', undefined, '2']);
 });
 
-test('if several DeviceClasses declare the same resource name, the newest provides it, then the first by name', () => {
+test('if several DeviceClasses declare the same extended resource, the newest provides it, and the name breaks a tie', () => {
   const created = (name: string, year: number) => ({
     metadata: { name, creationTimestamp: `${year}-01-01T00:00:00Z` },
     spec: { extendedResourceName: resource },

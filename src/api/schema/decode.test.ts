@@ -81,7 +81,7 @@ describe('decodeBySchema()', () => {
     });
   });
 
-  test('drops an unknown field at any depth and reports its path', () => {
+  test('drops unknown fields at the top level, in spec and in a list item, and reports their paths', () => {
     fc.assert(
       fc.property(arbitraryPod, (value) => {
         const clean = decodeBySchema(schemas, pod, value);

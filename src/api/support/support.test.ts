@@ -94,7 +94,7 @@ describe('fields of pods, Services and workloads', () => {
     expect(listed.sort()).toEqual(reachableFields().sort());
   });
 
-  test('an implemented field occurs in the file that is listed for it', () => {
+  test('the name of each implemented field occurs in the source file that is listed for it', () => {
     const absent = [...implemented].filter(([field, file]) => !new RegExp(`\\b${nameOf(field)}\\b`).test(read(file)));
     expect(absent).toEqual([]);
   });

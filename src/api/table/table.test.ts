@@ -108,7 +108,7 @@ function render(kind: string, objects: readonly KubernetesObject[]): string {
   return [header, ...table.rows.map((row) => row.cells.map(String))].map((cells) => cells.join(' | ')).join('\n');
 }
 
-test('the table of each kind matches the snapshot', async () => {
+test('the table of each sample kind matches the snapshot', async () => {
   const text = samples.map(([kind, ...objects]) => `# ${kind}\n${render(kind, objects)}\n`).join('\n');
   await expect(text).toMatchFileSnapshot('testdata/tables.txt');
 });
@@ -144,7 +144,7 @@ test('rows carry metadata, the whole object or nothing, according to includeObje
   });
 });
 
-test('no column reads a field that its kind lists as unshown', () => {
+test('no column reads a spec field that its kind lists in `unshown`', () => {
   const looked: string[] = [];
   for (const { kind, columns, unshown = [] } of registry.definitions) {
     const spec = Object.defineProperties(

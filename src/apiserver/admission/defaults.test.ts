@@ -34,7 +34,7 @@ test('a new node gets the not-ready taint', async () => {
   expect(node).toMatchObject({ spec: { taints: [{ key: 'node.kubernetes.io/not-ready', effect: 'NoSchedule' }] } });
 });
 
-test('claims get the default StorageClass and the protection finalizer', async () => {
+test('a claim without a storageClassName gets the default StorageClass and the protection finalizer; an empty name is kept', async () => {
   const { client } = await createTestApi();
   const isDefault = { 'storageclass.kubernetes.io/is-default-class': 'true' };
   await client.create(storageClasses, storageClass('fast', isDefault) as never);

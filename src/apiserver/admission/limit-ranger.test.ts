@@ -43,7 +43,7 @@ test("a LimitRange's default limit falls back to its maximum, and its default re
   });
 });
 
-test('a container gets defaults for missing resources, and its own limit becomes its request', async () => {
+test("a container gets defaults for missing resources, except that a missing request defaults to the container's own limit", async () => {
   const { createPod } = await apiWith(container);
   const { spec, metadata, status } = await createPod({}, { limits: { cpu: '300m' }, requests: { memory: '150Mi' } });
   expect(spec?.containers.map((one) => one.resources)).toEqual([

@@ -75,7 +75,7 @@ test('a node creates only mirror pods that it owns and that reference no API obj
     await expect(mirrorPod(volume), Object.keys(volume)[0]).rejects.toThrow(/not (create pods that )?reference/);
 });
 
-test('a node cannot change other nodes, their pods, or the labels and taints that affect scheduling', async () => {
+test('a node cannot change other nodes or their pods, the labels of its pods, or its own taints and reserved labels', async () => {
   const status = (name: string, patch: object) => node.patch(resources.pods, key(name), 'merge', patch, 'status');
   await status('mine', { status: { message: 'm' } });
   await expect(status('theirs', { status: { message: 'm' } })).rejects.toThrow('spec.nodeName set to itself');
@@ -126,7 +126,7 @@ describe('a token that a node requests', () => {
     await expect(token([], { name: 'theirs', uid: uids.get('theirs') })).rejects.toThrow('a different node');
   });
 
-  test('must have an audience that the pod, its CSI drivers or a role names', async () => {
+  test("must have at most one audience, which is the built-in registry's or is named by the pod, its CSI drivers or a Role", async () => {
     for (const audience of ['vault', 'of-claim', 'inline', 'registry.trimast.io']) await token([audience]);
     await expect(token(['vault', 'inline'])).rejects.toThrow('0 or 1 audiences');
     await expect(token(['unused'])).rejects.toThrow('not authorized to request tokens for audience "unused"');
@@ -140,7 +140,7 @@ describe('a token that a node requests', () => {
   });
 });
 
-test("a node's signing request cannot name another node or a cluster identity", async () => {
+test("a node's certificate signing request cannot name another node, the API server, or a privileged group or user", async () => {
   const file = async (...what: Parameters<typeof signingRequest>) =>
     node.create(signingRequests, await signingRequest(...what));
   for (const signer of ['kubelet-serving', 'kube-apiserver-client-kubelet']) {
@@ -156,7 +156,7 @@ test("a node's signing request cannot name another node or a cluster identity", 
   await expect(file('kube-apiserver-client', 'CN=trimast:master:m1')).rejects.toThrow('not allowed');
 });
 
-test('a node may report status only for the LogPipelines that it runs, and only its own entries', async () => {
+test('a node may read only the LogPipelines that it runs, and may change only its own entries in their status', async () => {
   const definitions = of('apiextensions.k8s.io', 'customresourcedefinitions');
   const name = logPipelineDefinition.metadata!.name!;
   const acceptedNames = logPipelineDefinition.spec.names;

@@ -42,7 +42,7 @@ test('AlwaysPullImages overrides the pull policy, except for built-in images', a
   expect(spec!.volumes![0]!.image!.pullPolicy).toBe('Always');
 });
 
-test('AlwaysPullImages allows edits to an existing pod, but not a new image', async () => {
+test('AlwaysPullImages allows relabelling an existing pod whose pull policy is not Always, but not changing its image', async () => {
   const { client, before } = await clients({ alwaysPullImages: true });
   const old = await before.create(resources.pods, podWith('a', { containers: [{ name: 'main', image: 'app:1' }] }));
   const labelled = { ...old, metadata: { ...old.metadata, labels: { a: 'b' } } };
@@ -65,7 +65,7 @@ test('DenyServiceExternalIPs rejects new addresses, and allows existing ones to 
   await client.update(resources.services, having(['192.0.2.2']));
 });
 
-test('EventRateLimit gives each namespace a budget that refills', async () => {
+test('EventRateLimit enforces the namespace and server limits, and their tokens refill over time', async () => {
   const { client, time, addNamespace } = await clients({
     eventRateLimits: [
       { type: 'Namespace', qps: 1, burst: 2 },
@@ -111,7 +111,7 @@ test('default Pod Security levels apply unless a label or an exemption overrides
   await client.create(resources.pods, bad('e', { runtimeClassName: 'sandbox' }));
 });
 
-test('a misspelt Pod Security version is refused', () => {
+test('a Pod Security version without the leading "v" is rejected', () => {
   expect(() => checkAdmissionConfig({ podSecurity: { version: '1.34' } })).toThrow('must be "latest" or "v1.x"');
   checkAdmissionConfig({ podSecurity: { version: 'v1.34' } });
 });

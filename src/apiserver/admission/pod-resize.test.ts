@@ -13,7 +13,7 @@ async function setUp(declaredFeatures: string[] = []) {
   return t;
 }
 
-test('a resize may not exceed what the node can allocate', async () => {
+test("a resize may not request more CPU than the node's allocatable amount", async () => {
   const { client } = await setUp();
   const spec = { nodeName: 'n', containers: [requesting('1')] };
   await client.create<KubernetesObject>(resources.pods, { metadata: key, spec });

@@ -49,7 +49,7 @@ test("a creation is charged to the quota; one that exceeds the quota gets Kubern
   expect(await usedOf(client)).toEqual({ pods: '1', 'requests.cpu': '600m', 'requests.memory': '256Mi' });
 });
 
-test('a quota with unknown usage rejects writes, and a quota without a status is not enforced yet', async () => {
+test('a quota without status.used rejects a creation, and a quota without a status is not enforced', async () => {
   const { client } = await createTestApi();
   const object = { apiVersion: 'v1', kind: 'ResourceQuota', metadata: key, spec: { hard: { configmaps: '1' } } };
   const made = await client.create<ResourceQuota>(quotas, object);
@@ -125,7 +125,7 @@ test.each([
     { limits: { 'example.com/gpu': '1' } },
   ],
 ])(
-  "pod-level resources that are lower than the containers' total do not reduce the quota charge %s",
+  "pod-level resources that are lower than the container's own do not reduce the quota charge of %s",
   async (charge, whole, own) => {
     const spec = { resources: whole, containers: [{ name: 'c', image: 'i', resources: own }] };
     const { client } = await createTestApi();

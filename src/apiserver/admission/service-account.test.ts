@@ -40,7 +40,7 @@ test('a container that has its own mount at the token path gets no token volume'
   expect(spec!.volumes).toHaveLength(1);
 });
 
-test("automountServiceAccountToken disables the token, and the pod's setting overrides the account's", async () => {
+test('automountServiceAccountToken: false on the account disables the token, unless the pod sets it to true', async () => {
   const { create } = await api({ automountServiceAccountToken: false });
   expect((await create({ serviceAccountName: 'robot' })).spec!.volumes).toBeUndefined();
   const other = await api({ automountServiceAccountToken: false });

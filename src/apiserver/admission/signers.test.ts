@@ -49,12 +49,15 @@ test.each<[changed: () => object, reason: string, message: string]>([
   [() => ({ podUID: 'x' }), 'InternalError', 'pods "mine"'],
   [() => ({ nodeUID: 'x' }), 'InternalError', 'nodes "n1"'],
   [() => ({ serviceAccountUID: 'x' }), 'InternalError', 'serviceaccounts "default"'],
-])("a node's certificate request must match its pod: %#", async (changed, reason, message) => {
-  await expect(request('wrong', changed())).rejects.toMatchObject({
-    reason,
-    message: expect.stringContaining(message),
-  });
-});
+])(
+  "a node's PodCertificateRequest that does not match its pod is rejected (case %#)",
+  async (changed, reason, message) => {
+    await expect(request('wrong', changed())).rejects.toMatchObject({
+      reason,
+      message: expect.stringContaining(message),
+    });
+  },
+);
 
 test('a role can grant a node a signer that the pod does not name', async () => {
   const verbs = ['request-serviceaccounts-podcertificate-signer'];
@@ -74,7 +77,7 @@ test('a node may read only its own PodCertificateRequests, and may not delete th
   await expect(own.patch(requests, key('read'), 'merge', {}, 'status')).rejects.toThrow('status subresource');
 });
 
-test("updating a request's status needs `sign` for its signer", async () => {
+test('updating the status of a PodCertificateRequest needs the `sign` verb for its signer', async () => {
   await request('answer');
   const signer = await grant(t.client, 'signer', { verbs: ['patch'], apiGroups: [group], resources: ['*'] });
   const denied = {

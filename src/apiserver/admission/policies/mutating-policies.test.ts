@@ -60,7 +60,7 @@ function deployment(podSpec: object): KubernetesObject {
   return { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'd', namespace: 'default' }, spec };
 }
 
-test('an apply configuration is merged into the object, and the result is defaulted', async () => {
+test('an ApplyConfiguration mutation is merged into the object, and the result gets its defaults', async () => {
   const volumes = `Object{spec: Object.spec{
     replicas: object.spec.replicas % 2 == 0 ? object.spec.replicas + 1 : object.spec.replicas,
     template: Object.spec.template{spec: Object.spec.template.spec{
@@ -250,7 +250,7 @@ test('a policy sees and changes the object in the version that it matches', asyn
   expect(created.spec).toMatchObject({ metrics: target(55) });
 });
 
-test('bindings narrow what a policy matches, and subresources match by name', async () => {
+test('bindings narrow what a policy matches, and a rule for namespaces/status matches a status update', async () => {
   const { client } = await apiWith({
     matchConstraints: {
       resourceRules: [

@@ -71,7 +71,7 @@ test('an error in an expression rejects the request unless the failure policy is
   await open.client.create(configMaps, configMap('c', { a: '1' }));
 });
 
-test('looks up params by name and by selector, and denies the request if a required param is missing', async () => {
+test('denies the request if a named param is missing and required, and evaluates the policy with params found by selector', async () => {
   const policy = {
     paramKind: { apiVersion: 'v1', kind: 'ConfigMap' },
     matchConditions: [{ name: 'not-limits', expression: "object.metadata.name != 'limits'" }],

@@ -34,7 +34,7 @@ beforeEach(() => {
   [isFinished, isConfirmed] = [false, false];
 });
 
-test('finds the fields that Kubernetes 1.37 added, including those nested in lists', () => {
+test('finds a field that Kubernetes 1.37 added inside nested lists of a Pod', () => {
   const schemas = builtInSchemas();
   const paths = pathsOf(schemas, schemas.definitionOfKind('v1', 'Pod')!, addedFieldsOf('1.37'));
   expect(paths.map((path) => path.join('.'))).toContain(

@@ -112,7 +112,7 @@ async function apiWith(
 
 const configMaps = { group: '', version: 'v1', resource: 'configmaps' };
 
-test('a validating webhook receives the full request, and its denial is reported with its name', async () => {
+test("a validating webhook receives the object, user and options, and its denial is reported with the webhook's name", async () => {
   const { client } = await apiWith('Validating', [{}]);
   answer = ({ object, operation }) =>
     operation === 'CREATE' && object.data?.bad
@@ -213,7 +213,7 @@ test('policies run before webhooks, and again after a webhook changes the object
   expect(created.data).toEqual({ a: '1', size: '3', two: '2' });
 });
 
-test('a failed or timed-out call is an internal error with failure policy Fail, and is skipped with Ignore', async () => {
+test('with failure policy Fail, a refused connection or a timeout fails the request; with Ignore, a refused connection does not', async () => {
   const dead = { url: 'https://127.0.0.1:1/x', caBundle };
   const closed = await apiWith('Validating', [{ clientConfig: dead }]);
   const failed = closed.client.create(configMaps, configMap('c'));
@@ -228,7 +228,7 @@ test('a failed or timed-out call is an internal error with failure policy Fail, 
   await expect(slow.client.create(configMaps, configMap('c'))).rejects.toThrow('context deadline exceeded');
 });
 
-test('a response that does not match the review is a failure', async () => {
+test("a validating webhook's response with the wrong uid or with a patch fails the request", async () => {
   const { client } = await apiWith('Validating', [{}]);
   for (const [said, why] of [
     [{ uid: 'other', allowed: true }, 'expected response.uid='],
@@ -313,7 +313,7 @@ test('reaches a webhook Service by its name, and reuses the connection', async (
   );
 });
 
-test('webhooks are not called for webhook configurations', async () => {
+test('a webhook that matches everything is not called for the deletion of its own configuration', async () => {
   const everything = [{ operations: ['*'], apiGroups: ['*'], apiVersions: ['*'], resources: ['*/*'] }];
   const { client, configurations } = await apiWith('Validating', [{}], everything);
   answer = () => ({ allowed: false });
@@ -335,7 +335,7 @@ test('a dry run calls a NoneOnDryRun webhook with dryRun set', async () => {
   expect(asked).toMatchObject([{ dryRun: true, options: { dryRun: ['All'] } }]);
 });
 
-test('a webhook can deny a CONNECT request before the connection is made', async () => {
+test('a webhook receives the options of a CONNECT request and can deny it', async () => {
   const rules = [{ operations: ['CONNECT'], apiGroups: [''], apiVersions: ['v1'], resources: ['pods/attach'] }];
   const { api, client } = await apiWith('Validating', [{}], rules);
   await client.create(resources.pods, pod('p') as never);
