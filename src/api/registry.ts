@@ -153,7 +153,7 @@ export function createKindRegistry({ mutatingAdmissionPolicies }: OptionalKinds 
   const definitions = served.sort((a, b) => compare(resourceKey(a), resourceKey(b)));
   const byResource = new Map(definitions.map((definition) => [resourceKey(definition), definition]));
   const byKind = new Map(definitions.map((definition) => [kindKey(definition), definition]));
-  assert(byResource.size === definitions.length, 'two definitions of one resource');
+  assert(byResource.size === definitions.length, 'two definitions have the same group, version and resource');
   return {
     definitions,
     find: (resource) => byResource.get(resourceKey(resource)),

@@ -34,7 +34,7 @@ const backslash = 0x5c;
  * not mutate `object`.
  */
 export function encodeForStorage(object: KubernetesObject): Uint8Array {
-  assert(object.apiVersion && object.kind, 'an object without apiVersion and kind cannot be stored');
+  assert(object.apiVersion && object.kind, 'an object cannot be stored unless it has both apiVersion and kind');
   const { resourceVersion: _, ...metadata } = object.metadata ?? {};
   return Buffer.from(canonicalJson({ ...object, metadata }, leadingKeys));
 }

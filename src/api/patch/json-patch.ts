@@ -40,7 +40,7 @@ export function applyJsonPatch(target: unknown, patch: unknown): unknown {
         if (copiedBytes > maxCopiedBytes) {
           throw new ApiError(
             'RequestEntityTooLarge',
-            `copy operations of a JSON patch may add ${maxCopiedBytes} bytes at most`,
+            `the copy operations of a JSON patch may add at most ${maxCopiedBytes} bytes`,
           );
         }
       }
@@ -103,7 +103,8 @@ function find(root: unknown, pointer: string): Place {
   const key = keys.pop()!;
   let at = root;
   for (const step of keys) at = isContainer(at) ? peek({ container: at, key: step }) : undefined;
-  if (!isContainer(at)) throw new Misfit(`there is no ${pointer.slice(0, pointer.lastIndexOf('/'))}`);
+  if (!isContainer(at))
+    throw new Misfit(`${pointer.slice(0, pointer.lastIndexOf('/'))} does not exist or is not an object or array`);
   return { container: at, key };
 }
 
@@ -123,7 +124,7 @@ function peek({ container, key }: Place): unknown {
 
 function read(place: Place): unknown {
   const value = peek(place);
-  if (value === undefined) throw new Misfit(`there is no ${JSON.stringify(place.key)}`);
+  if (value === undefined) throw new Misfit(`the key ${JSON.stringify(place.key)} does not exist`);
   return value;
 }
 
@@ -158,7 +159,7 @@ function indexOf(container: readonly unknown[], key: string, last: number): numb
   if (!/^[+-]?[0-9]+$/.test(key)) throw new Misfit(`${JSON.stringify(key)} is not an array index`);
   const index = Number(key);
   if (index > last || index < -(last + 1)) {
-    throw new Misfit(`there is no index ${key} in a list of ${container.length}`);
+    throw new Misfit(`index ${key} is out of range for an array of length ${container.length}`);
   }
   return index < 0 ? index + last + 1 : index;
 }
@@ -179,9 +180,15 @@ function checkOperations(patch: unknown): JsonPatchOperation[] {
     }
     const { op, path, from } = operation;
     if (!isPointer(path))
-      throw new ApiError('BadRequest', `JSON patch operation ${index}: "path" must be a JSON pointer`);
+      throw new ApiError(
+        'BadRequest',
+        `JSON patch operation ${index}: "path" must be a JSON pointer that starts with "/"`,
+      );
     if ((op === 'move' || op === 'copy') && !isPointer(from)) {
-      throw new ApiError('BadRequest', `JSON patch operation ${index}: "from" must be a JSON pointer`);
+      throw new ApiError(
+        'BadRequest',
+        `JSON patch operation ${index}: "from" must be a JSON pointer that starts with "/"`,
+      );
     }
     if ((op === 'add' || op === 'replace' || op === 'test') && operation.value === undefined) {
       throw new ApiError('BadRequest', `JSON patch operation ${index}: "value" is missing`);

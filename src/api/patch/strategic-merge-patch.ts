@@ -120,7 +120,8 @@ function mergeList(schemas: SchemaSet, schema: Schema, target: unknown[], patch:
   let result = [...target];
   let replaces = false;
   for (const element of patch) {
-    if (!isRecord(element)) throw new ApiError('BadRequest', `list ${name}: an element of the patch is not an object`);
+    if (!isRecord(element))
+      throw new ApiError('BadRequest', `an element of list ${name} in the patch is not an object`);
     const directive = element[patchDirective];
     if (directive === undefined) elements.push(element);
     // An element with `$patch: replace` makes the patch replace the whole list.
@@ -152,7 +153,7 @@ function keyOf(element: Json, key: string, list: string): unknown {
   if (id !== undefined) return id;
   throw new ApiError(
     'BadRequest',
-    `list ${list}: an element of the patch does not contain the merge key ${JSON.stringify(key)}`,
+    `an element of list ${list} in the patch does not contain the merge key ${JSON.stringify(key)}`,
   );
 }
 

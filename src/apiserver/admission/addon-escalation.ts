@@ -15,7 +15,11 @@ export function addonEscalation(authorizer: Authorizer): AdmissionPlugin {
       definition.group === 'addons.trimast.io' && (operation === 'CREATE' || operation === 'UPDATE'),
     async validate({ user, definition, name }) {
       if ((await authorizer.authorize({ user, verb: '*', resource: everything, path: '' })).allowed) return;
-      throw forbidden(definition, name, 'add-ons are applied with full rights, so writing one needs cluster-admin');
+      throw forbidden(
+        definition,
+        name,
+        'writing an Addon needs cluster-admin permissions, because its objects are applied with full permissions',
+      );
     },
   };
 }

@@ -38,7 +38,7 @@ export const alwaysPullImages: AdmissionPlugin = {
       newContainers(request).find(({ imagePullPolicy }) => imagePullPolicy !== 'Always')?.image ??
       newImageVolumes(request).find(({ pullPolicy }) => pullPolicy !== 'Always')?.reference;
     if (image !== undefined)
-      throw forbidden(request.definition, request.name, `the pull policy of image "${image}" must be Always`);
+      throw forbidden(request.definition, request.name, `the pull policy for image "${image}" must be Always`);
   },
 };
 
@@ -55,7 +55,7 @@ export const alwaysPullChangedImages: AdmissionPlugin = {
       ({ image, imagePullPolicy }) => imagePullPolicy !== 'Always' && isPulled(image) && !known.has(image),
     );
     if (!lax) return;
-    const why = `image "${lax.image}" needs the pull policy Always, which container "${lax.name}" lacks: recreate the pod`;
+    const why = `image "${lax.image}" needs the pull policy Always, but container "${lax.name}" has a different policy, which an update cannot change; recreate the pod`;
     throw forbidden(request.definition, request.name, why);
   },
 };

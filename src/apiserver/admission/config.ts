@@ -41,7 +41,7 @@ export const admissionFields = {
   alwaysPullImages: {
     type: 'boolean',
     default: 'false',
-    meaning: 'Sets `imagePullPolicy: Always` in every pod, except for images below `trimast.local/`.',
+    meaning: 'Sets `imagePullPolicy: Always` in new pods, except for images under `trimast.local/`.',
   },
   denyServiceExternalIPs: { type: 'boolean', default: 'false', meaning: 'Refuses new `externalIPs` in Services.' },
   eventRateLimits: {
@@ -84,7 +84,10 @@ export const admissionFields = {
         meaning: 'Pods that match an exemption are not checked, regardless of namespace labels.',
         fields: {
           namespaces: { ...texts, meaning: 'Names of namespaces.' },
-          usernames: { ...texts, meaning: 'Users who write the pod themselves, not through a controller.' },
+          usernames: {
+            ...texts,
+            meaning: 'Users whose own requests are exempt. Pods that controllers create are not.',
+          },
           runtimeClasses: { ...texts, meaning: 'Values of `runtimeClassName`.' },
         } satisfies FieldsOf<PodSecurityExemptions>,
       },

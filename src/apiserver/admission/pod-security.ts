@@ -163,7 +163,7 @@ function judgeNamespace(
   if (errors.length > 0 && isNew) throw invalid({ group: '', kind: 'Namespace' }, name, [...errors]);
   if (exemptions.namespaces?.includes(name)) {
     if (!isFullyPrivileged(policyOf(object?.metadata?.labels).policy))
-      request.warn?.(`namespace "${name}" is exempt from Pod Security, so its labels are ignored`);
+      request.warn?.(`namespace "${name}" is exempt from Pod Security, so its Pod Security labels are ignored`);
     return;
   }
   if (!oldObject) return;

@@ -117,7 +117,7 @@ class Turns {
       const what = `${definition.resource} "${name}"`;
       throw new ApiError(
         'TooManyRequests',
-        `${what}: too many writes are waiting for the quotas of namespace ${namespace}`,
+        `${what}: too many writes are waiting to be checked against the resource quotas of namespace ${namespace}`,
         {
           retryAfterSeconds: 1,
         },

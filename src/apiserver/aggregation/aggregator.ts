@@ -87,7 +87,7 @@ export class Aggregator {
           .end();
       });
       if (Number(answer.headers['content-length'] ?? 0) > maxDocumentBytes)
-        throw new Error('the document of the aggregated API server is too large');
+        throw new Error('the response of the aggregated API server is too large');
       const body = await buffer(answer);
       return { status: answer.statusCode ?? 0, contentType: answer.headers['content-type'] ?? '', body };
     } finally {

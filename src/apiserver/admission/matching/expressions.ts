@@ -26,7 +26,7 @@ class PendingAuthorization extends Error {
   readonly answer: Promise<void>;
 
   constructor(answer: Promise<void>) {
-    super('the authorizer has not answered yet');
+    super('an authorization check in a CEL expression has not completed');
     this.answer = answer;
   }
 }

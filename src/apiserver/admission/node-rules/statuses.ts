@@ -24,14 +24,14 @@ function fixedPart({ metadata, spec, status }: PersistentVolumeClaim): object {
 }
 
 export function admitPipelineStatus({ request, node, refuse }: NodeRequest): void {
-  if (request.subresource !== 'status') refuse('may only update LogPipeline status');
+  if (request.subresource !== 'status') refuse('a node may update only the status of a LogPipeline');
   const [now, before] = [request.object, request.oldObject].map((one) => (one as unknown as LogPipeline).status ?? {});
   const ofOthers = (status: typeof now) => (status?.problems ?? []).filter((problem) => problem.node !== node);
   const { length } = now?.problems ?? [];
   // The list is bounded: the node's own problem may displace the oldest one.
   const isFull = length >= maxPipelineProblems && length === before?.problems?.length;
   if (!same(ofOthers(now), ofOthers(before)) && !(isFull && same(ofOthers(now), ofOthers(before).slice(1))))
-    refuse(`node "${node}" cannot change the problems of other nodes`);
+    refuse(`node "${node}" cannot change the problems of other nodes in status.problems`);
   const [dropped, droppedBefore] = [now?.dropped, before?.dropped];
   if (same(dropped, droppedBefore)) return;
   const [shares, sharesBefore] = [dropped, droppedBefore].map((one) =>
@@ -39,5 +39,5 @@ export function admitPipelineStatus({ request, node, refuse }: NodeRequest): voi
   );
   const kept = sharesBefore!.slice(1 - maxDroppingNodes);
   if (dropped?.node !== node || dropped.events < (droppedBefore?.events ?? 0) || !same(shares, kept))
-    refuse(`node "${node}" can only add its own dropped events`);
+    refuse(`node "${node}" can only increase the count of its own dropped events in status.dropped`);
 }

@@ -171,7 +171,9 @@ function decodePatch(patch: string): readonly unknown[] {
     throw new InvalidReview(`received undecodable patch in webhook response: ${(error as Error).message}`);
   }
   if (Array.isArray(value)) return value;
-  throw new InvalidReview('received undecodable patch in webhook response: a JSON patch is a list of operations');
+  throw new InvalidReview(
+    'received undecodable patch in webhook response: the patch is not a JSON array of operations',
+  );
 }
 
 function invalid(why: string): InvalidReview {
