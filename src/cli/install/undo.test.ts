@@ -16,19 +16,20 @@ vi.mock('./remove-machine.ts', () => ({
 }));
 vi.mock('../master-user/ownership.ts', () => ({ returnFilesToRoot: () => undefined }));
 
-it('a rollback keeps the CA key that the failed setup has set aside', async () => {
-  using _ = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+it('a rollback restores the CA key that the failed setup has set aside, and leaves older ones alone', async () => {
+  using stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   const root = mkdtempSync(join(tmpdir(), 'undo-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const paths = new MachinePaths(root);
   mkdirSync(paths.pkiDir, { recursive: true });
   writeFileSync(join(paths.pkiDir, 'ca.key'), 'the earlier key');
+  writeFileSync(join(paths.pkiDir, 'ca.key.replaced-0'), 'an older key');
   const setUp = async () => {
     await new PkiDirectory(paths.pkiDir).init('test');
     throw new Error('the master did not start');
   };
   await expect(undoOnFailure(paths, {} as Services, setUp)).rejects.toThrow('the master did not start');
-  const left = readdirSync(paths.pkiDir);
-  expect(left).not.toContain('ca.crt');
-  expect(left.map((name) => readFileSync(join(paths.pkiDir, name), 'utf8'))).toContain('the earlier key');
+  const left = readdirSync(paths.pkiDir).map((name) => [name, readFileSync(join(paths.pkiDir, name), 'utf8')]);
+  expect(Object.fromEntries(left)).toEqual({ 'ca.key': 'the earlier key', 'ca.key.replaced-0': 'an older key' });
+  expect(stderr).toHaveBeenLastCalledWith(expect.stringContaining(`back to ${join(paths.pkiDir, 'ca.key')}`));
 });

@@ -1,7 +1,8 @@
 /** Rolls back a failed setup, so that the same command can be run again once the cause is fixed. */
 
 import { existsSync, readdirSync, rmSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
+import { renameDurablySync } from '../../lib/fs/durable-file.ts';
 import { replacedKeyPrefix } from '../../pki/pki-directory.ts';
 import { returnFilesToRoot } from '../master-user/ownership.ts';
 import type { MachinePaths } from './machine-paths.ts';
@@ -20,6 +21,13 @@ function setAsideData({ masterData }: MachinePaths): string[] {
   return names.filter((name) => /^(before-epoch|corrupt)-/.test(name)).map((name) => join(masterData, name));
 }
 
+/** Renames a CA key back to `ca.key`. This overwrites the key of the CA that the failed setup created. */
+function restoreKey(file: string): void {
+  const keyFile = join(dirname(file), 'ca.key');
+  renameDurablySync(file, keyFile);
+  process.stderr.write(`trimast: the rollback removed the new CA, and renamed ${file} back to ${keyFile}\n`);
+}
+
 export async function undoOnFailure(
   paths: MachinePaths,
   services: Services,
@@ -31,8 +39,11 @@ export async function undoOnFailure(
     await action();
   } catch (error) {
     // A CA key that existed before has a new name if the setup has created a CA.
-    for (const file of filesBelow(paths.configDir)) if (basename(file).startsWith(replacedKeyPrefix)) spared.add(file);
-    await removeMachine(paths, services, { spared })
+    const replacedKeys = filesBelow(paths.configDir).filter(
+      (file) => basename(file).startsWith(replacedKeyPrefix) && !spared.has(file),
+    );
+    await removeMachine(paths, services, { spared: new Set([...spared, ...replacedKeys]) })
+      .then(() => replacedKeys.forEach(restoreKey))
       .then(() => returnFilesToRoot(paths))
       .catch((cause: Error) => {
         process.stderr.write(
