@@ -107,6 +107,7 @@ async function emptyNode(
   const deadlineMs = performance.now() + timeoutMs;
   const masters = new MasterList(agent.masters, dataPaths(paths.agentData).masters).orderFor(agent.nodeName);
   let told = -1;
+  let toldAttachments = '';
   for (let turn = 0; ; turn++) {
     const host = masters[turn % masters.length]!.replace(/:\d+$/, '');
     const transport = new HttpsTransport({
@@ -130,8 +131,14 @@ async function emptyNode(
       throw new CliError(
         `no controller would recreate these pods: ${answer.unmanaged.join(', ')}. Delete them, or give --force`,
       );
-    if (answer && answer.pods.length !== told) progress.done(`${answer.pods.length} pods are still here`);
-    told = answer?.pods.length ?? told;
+    if (answer?.attachments) {
+      const attachments = answer.attachments.join('; ');
+      if (attachments !== toldAttachments) process.stderr.write(`trimast: waiting for ${attachments}\n`);
+      toldAttachments = attachments;
+    } else if (answer && answer.pods.length !== told) {
+      told = answer.pods.length;
+      progress.done(`${told} pods are still here`);
+    }
     if (performance.now() > deadlineMs)
       throw new CliError(
         answer

@@ -1,11 +1,16 @@
 /**
- * Performs one step of removing a node: cordons it, evicts its pods, and deletes the Node once it is empty. The caller
- * repeats it until it is done.
+ * Performs one step of removing a node: cordons it, evicts its pods, and deletes the Node once it is empty and its
+ * volumes are detached. The caller repeats the step until it is done, and sets the time limit.
  */
-import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
+import type { Node, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
+import type { VolumeAttachment } from '../../api/generated/types/storage-v1.ts';
+import { claimNames } from '../../api/meta/pod-claims.ts';
 import { ApiError, isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
+import { isBeingCleanedUp, wasLost } from '../../controllers/pod-gc/plan.ts';
+import { gone } from '../../controllers/runtime/gone.ts';
+import { isFinished } from '../../controllers/shared/pods.ts';
 import type { LeaveAnswer, LeaveRequest } from './types.ts';
 
 const mirrorAnnotation = 'kubernetes.io/config.mirror';
@@ -32,6 +37,9 @@ export async function emptyNode(
   if (!node.spec?.unschedulable)
     await client.patch(resources.nodes, { name }, 'merge', { spec: { unschedulable: true } });
   if (pods.length === 0) {
+    // Deleting the Node delays the detach of its volumes by minutes, unless the node is lost.
+    const waiting = force || wasLost(node) ? undefined : await pendingCleanup(client, name, items);
+    if (waiting) return waiting;
     await client.delete(resources.nodes, { name });
     return { done: true, pods: [], unmanaged: [] };
   }
@@ -52,13 +60,45 @@ export async function emptyNode(
   return { done: false, pods: left.filter((one) => one !== undefined), unmanaged: [] };
 }
 
+/** Returns what a node without pods to evict still has to release, or undefined if there is nothing. */
+async function pendingCleanup(client: ApiClient, node: string, pods: readonly Pod[]): Promise<LeaveAnswer | undefined> {
+  const stopped = pods
+    .filter((pod) => isBeingCleanedUp(pod) && !staysOnNode(pod))
+    .map((pod) => `${keyOf(pod)}: it has stopped, and the agent has not yet confirmed its cleanup`);
+  if (stopped.length > 0) return { done: false, pods: stopped, unmanaged: [] };
+  const { items } = await client.list<VolumeAttachment>(resources.volumeAttachments);
+  const attached = items.filter(({ spec }) => spec.nodeName === node);
+  if (attached.length === 0) return undefined;
+  const staying = pods.filter((pod) => staysOnNode(pod) && !isFinished(pod));
+  const needed = await volumesOf(client, staying);
+  const attachments = attached.flatMap(({ metadata, spec, status }) => {
+    const volume = spec.source.persistentVolumeName;
+    // The attachment controller detaches only PersistentVolumes, and only those that no pod on the node needs.
+    if (volume === undefined || needed.has(volume)) return [];
+    const error = status?.detachError?.message;
+    return `volume ${volume}: it is not detached yet (VolumeAttachment ${metadata?.name})${error ? `: ${error}` : ''}`;
+  });
+  return attachments.length > 0 ? { done: false, pods: attachments, attachments, unmanaged: [] } : undefined;
+}
+
+/** Returns the names of the PersistentVolumes to which the pods' claims are bound. */
+async function volumesOf(client: ApiClient, pods: readonly Pod[]): Promise<Set<string>> {
+  const keys = pods.flatMap((pod) => claimNames(pod).map((name) => ({ namespace: pod.metadata?.namespace, name })));
+  const claims = await Promise.all(
+    keys.map((key) => gone(client.get<PersistentVolumeClaim>(resources.persistentVolumeClaims, key))),
+  );
+  return new Set(claims.flatMap((claim) => claim?.spec?.volumeName ?? []));
+}
+
 /** Returns the pods to evict: all except finished pods, mirror pods and DaemonSet pods. */
 export function podsToMove(pods: readonly Pod[]): Pod[] {
-  return pods.filter(({ metadata, status }) => {
-    if (status?.phase === 'Succeeded' || status?.phase === 'Failed') return false;
-    if (metadata?.annotations?.[mirrorAnnotation] !== undefined) return false;
-    return !metadata?.ownerReferences?.some(({ kind, controller }) => controller && kind === 'DaemonSet');
-  });
+  return pods.filter((pod) => !isFinished(pod) && !staysOnNode(pod));
+}
+
+/** Whether the pod is a mirror pod or a DaemonSet pod. */
+function staysOnNode({ metadata }: Pod): boolean {
+  if (metadata?.annotations?.[mirrorAnnotation] !== undefined) return true;
+  return metadata?.ownerReferences?.some(({ kind, controller }) => controller && kind === 'DaemonSet') ?? false;
 }
 
 function keyOf({ metadata }: Pod): string {

@@ -89,14 +89,19 @@ export interface SharedFile {
  */
 export interface LeaveRequest {
   readonly node: string;
-  /** Also deletes pods without a controller, and pods that a disruption budget protects. */
+  /**
+   * Also deletes pods without a controller, and pods that a disruption budget protects. Does not wait for volumes to be
+   * unmounted or detached.
+   */
   readonly force: boolean;
 }
 export interface LeaveAnswer {
   /** Whether the node is empty and has been deleted. */
   readonly done: boolean;
-  /** The remaining pods, each as `namespace/name: reason`. */
+  /** The remaining pods, each as `namespace/name: reason`, or else the `attachments`, which older CLIs do not read. */
   readonly pods: readonly string[];
+  /** The volumes that are not detached yet, each as `volume name: reason`. Set only when no pod is waited for. */
+  readonly attachments?: readonly string[];
   /** The pods without a controller, as `namespace/name`. If there are any, nothing was evicted. */
   readonly unmanaged: readonly string[];
 }
