@@ -37,8 +37,8 @@ function isDefined(status: number, text: string): boolean {
 }
 
 /**
- * Checks the bytes received on a raw connection. They may hold any number of responses, including none, but no 500 or
- * 505 unless `isDefined` allows it.
+ * Checks the bytes received on a raw connection. Status 500 or 505 is a violation unless `isDefined` allows it. Any
+ * number of responses, including none, is accepted.
  */
 function judgeRaw(answer: Answer): string | undefined {
   const head = answer.body.toString('latin1');

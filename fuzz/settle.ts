@@ -1,6 +1,6 @@
 /**
- * Does the CRD controllers' work synchronously between requests: it accepts the names of new definitions, and removes
- * the finalizers of deleted ones.
+ * Does the CRD controllers' work between requests: it accepts the names of new definitions, and removes the finalizers
+ * of deleted ones.
  */
 import type { CustomResourceDefinition } from '../src/api/generated/types/apiextensions-v1.ts';
 import type { TypedObject } from '../src/api/types.ts';

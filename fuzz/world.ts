@@ -74,7 +74,7 @@ export class World {
     return this.known.length === 0 ? undefined : this.prng.pick(this.known);
   }
 
-  /** Remembers the objects, tokens and revision in a response. */
+  /** Remembers the objects, continue tokens, bearer tokens and revision in a response. */
   learn(definition: ResourceDefinition | undefined, body: unknown): void {
     if (typeof body !== 'object' || body === null) return;
     const { metadata, items, status } = body as {

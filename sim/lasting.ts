@@ -13,8 +13,8 @@ export const fsyncsMs: readonly number[] = [1, 50, 250, 1_000];
 export const roundTripsMs: readonly number[] = [0, 40, 150];
 
 /**
- * The faults that hit the leader. `deaf` and `mute` cut its links in one direction. `black-hole` drops its large
- * packets.
+ * The faults that hit the leader. A `deaf` leader receives nothing, and a `mute` one can send nothing. `black-hole`
+ * drops its large packets, and `transfer` makes it transfer leadership.
  */
 const strikes = ['kill', 'freeze', 'deaf', 'mute', 'black-hole', 'transfer'] as const;
 

@@ -1,6 +1,7 @@
 /**
  * Simulates data loss, and machines that are recreated or cloned. At most a minority really loses its data at a time. A
- * majority may appear to, but gets its disks back later, which exposes any cluster that started without them.
+ * majority may start on empty disks, but gets its old disks back later, so that the checkers notice if it formed a new
+ * cluster meanwhile.
  */
 import { Prng } from '../src/lib/prng.ts';
 import { memberOf } from '../src/raft/core/configuration.ts';
@@ -157,12 +158,12 @@ export class Loser {
     });
   }
 
-  /** A clone of a member's machine claims that the member has moved to the clone's address. */
+  /** Simulates a clone of a member's machine, which claims that the member has moved to the clone's address. */
   #copy(): void {
     const { prng, members, events } = this.#world;
     const member = prng.pick(members);
     const core = member.life?.thread.loop?.core;
-    // A member without entries is indistinguishable from its clone, and has no data to lose.
+    // Skips a member without entries, because it is indistinguishable from its clone and has no data to lose.
     if (!core || core.log.lastIndex() === 0) return;
     const moved = { lastIndex: core.log.lastIndex(), lastTerm: core.log.lastTerm() };
     this.#world.note(() => `NEMESIS starts a copy of member ${member.id}, which has entries up to ${moved.lastIndex}`);

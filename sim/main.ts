@@ -37,9 +37,9 @@ const options = {
   threads: { type: 'string' },
   help: { type: 'boolean', short: 'h' },
 } as const;
-/** The number of seeds for the self-test. Few are needed, because its mutant fails in almost every seed. */
+/** The number of seeds for the self-test. Few are needed, because almost every seed detects its mutant. */
 const selfTestSeeds = 5;
-/** The number of failed seeds whose trace is printed. */
+/** The maximum number of failed seeds whose trace is printed. */
 const maxStories = 3;
 const totalKeys = [
   'events',

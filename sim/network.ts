@@ -69,10 +69,7 @@ export class Network {
     this.blackHole = 0;
   }
 
-  /**
-   * Delivers a message, unless it is lost. A `reliable` message has its own stream: it may be lost, but is never
-   * duplicated.
-   */
+  /** Delivers a message, unless it is lost. A `reliable` message may also be lost, but is never duplicated. */
   deliver(from: number, to: number, reliable: boolean, arrive: () => void): void {
     const { dropProbability, duplicateProbability } = this.faults;
     if (this.isCut(from, to) || (dropProbability > 0 && this.#prng.chance(dropProbability))) return;

@@ -117,7 +117,7 @@ export async function hunt(
   }
 }
 
-/** Tests all mutants, one per core at a time. */
+/** Tests the given mutants, one per core at a time. */
 export async function huntAll(
   mutants: readonly Mutant[],
   maxSeeds: number,

@@ -147,13 +147,13 @@ export function drawScenario(prng: Prng): Scenario {
     timeoutMs: prng.pick([100, 400, 2_000]),
     watchers: prng.pick([1, 2]),
     clockSkew: some(0.3, [1.02, 1.3]) || 1,
-    // Slow commits make a renewal race with the expiry of its lease.
+    // Runs with leases often have slow disks, so that a renewal races with the expiry of its lease.
     diskDelayMs: prng.pick(leaseHolders > 0 ? [1, 15, 60, 100] : [0, 1, 1, 4, 15]),
     borderDelayMs: prng.pick([0, 0, 1, 10]),
     busyApi: prng.chance(0.35),
     autopilotStableMs: prng.pick([0, 100]),
     nemeses: {
-      // Disk damage is detected only at a restart, so it needs crashes.
+      // Disk damage is detected only at a restart, so it enables crashes unless the run is `steady`.
       crashEveryMs: strike(diskDamage ? 1 : 0.5, [150, 400, 1_000]),
       powerLossEveryMs: strike(0.25, [400, 1_200]),
       crashAfterVote: strike(0.25, [0.1, 0.5]),

@@ -21,7 +21,8 @@ test('seeds 1 to 200 and the regression seeds keep every invariant, make progres
   expect(failures(results)).toEqual([]);
   const sum = (key: 'operations' | 'crashes' | 'elections' | 'watched' | 'reads') =>
     results.reduce((total, result) => total + result[key], 0);
-  // Guards against an empty run: writes were acknowledged despite crashes and leader changes.
+  // Checks that the runs had operations, crashes, elections, watch events and reads, because otherwise they prove
+  // nothing.
   expect(sum('operations')).toBeGreaterThan(2_000);
   expect(sum('crashes')).toBeGreaterThan(170);
   expect(sum('elections')).toBeGreaterThan(200);

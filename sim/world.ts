@@ -39,7 +39,10 @@ const maxLinearizabilityStates = 4_000;
 export interface RunOptions {
   /** Records a trace in `story`. It does not affect the run. */
   readonly trace?: boolean;
-  /** Disables all checks. The canary test uses this to prove that the checks are what detects bugs. */
+  /**
+   * Ignores all violations. The canary test uses this to prove that bugs are detected by the checks, and not by
+   * accident.
+   */
   readonly blind?: boolean;
   /** Overrides the lasting faults that the seed would draw. */
   readonly lasting?: Lasting;

@@ -1,4 +1,4 @@
-// Creates a Deployment and waits until it is available. KUBECONFIG names the cluster.
+// Creates a Deployment and waits until it is available. KUBECONFIG selects the cluster.
 import { ApiError, connect, kinds } from 'trimast/client';
 
 const [name = 'example', image = 'busybox'] = process.argv.slice(2);

@@ -33,7 +33,7 @@ const { values: flags } = parseArgs({
     image: { type: 'string', default: 'trimast.local/busybox:latest' },
     replicas: { type: 'string', default: '3' },
     'timeout-seconds': { type: 'string', default: '120' },
-    /** Remove the Deployment at the end. */
+    /** Deletes the Deployment at the end. */
     cleanup: { type: 'boolean', default: false },
   },
 });
@@ -141,7 +141,7 @@ async function main(): Promise<void> {
     ResourceService,
     flags.address,
     clientCredentials({ caFile: ca, certFile: cert, keyFile: key }),
-    // Without pings, a watch on a master that has lost power stays silent.
+    // Without keepalive pings, a watch on a master that has lost power would hang instead of failing.
     { 'grpc.keepalive_time_ms': 3_000, 'grpc.keepalive_timeout_ms': 3_000 },
   );
   try {

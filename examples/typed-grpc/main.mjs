@@ -11,7 +11,7 @@ const caller = credentials.createFromMetadataGenerator((_, done) => done(null, h
 const tls = credentials.combineChannelCredentials(credentials.createSsl(readFileSync(ca)), caller);
 // Node.js rejects an IP address as a TLS server name. Every master's certificate includes the name `kubernetes`.
 const name = { 'grpc.ssl_target_name_override': 'kubernetes', 'grpc.default_authority': 'kubernetes' };
-// Without pings, a watch on a master that has lost power stays silent.
+// Without keepalive pings, a watch on a master that has lost power would hang instead of failing.
 const pings = { 'grpc.keepalive_time_ms': 3000, 'grpc.keepalive_timeout_ms': 3000 };
 const options = { ...name, ...pings, 'grpc.service_config': readFileSync(retries, 'utf8') };
 const deployments = new apps.v1.AppsService(address, tls, options);

@@ -1,4 +1,4 @@
-/** Generates patches of every type for an object that may exist. */
+/** Generates patches of every type for an object, which need not exist on the server. */
 import type { Prng } from '../../src/lib/prng.ts';
 import { type Json, managedFields, mutate } from './objects.ts';
 import { anyJson, anyString, numbers } from './values.ts';

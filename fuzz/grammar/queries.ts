@@ -54,7 +54,7 @@ export function anyQuery(world: World, method: string, hint: { patch?: boolean }
   const flag = () => prng.pick(['true', 'false', '1', '', 'x', 'True']);
   const revision = () => {
     if (prng.chance(0.5)) return String(world.revision);
-    // Future revisions are rare, because the server waits for them.
+    // Rarely picks a future revision, because the server delays its response while it waits for that revision.
     if (prng.chance(0.03)) return prng.pick(['999999999999', String(world.revision + 1)]);
     return prng.pick(['0', '', '1', '-1', 'x', '1.5', '0x1', '18446744073709551616']);
   };

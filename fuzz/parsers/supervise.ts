@@ -11,7 +11,7 @@ const checkEveryMs = 100;
 
 export async function supervise(job: Job, onProgress?: (report: Report) => void): Promise<Report> {
   const folder = mkdtempSync(join(tmpdir(), 'trimast-parsers-'));
-  // The case counter is a file, because a hung or dead process cannot send messages.
+  // The worker counts its cases in a file, because a hung or dead process cannot send messages.
   const counterFile = join(folder, 'cases');
   writeFileSync(counterFile, '0');
   const startedCases = () => Number(readFileSync(counterFile, 'utf8'));

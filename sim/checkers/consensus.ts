@@ -181,7 +181,7 @@ export class ConsensusChecker {
           'promises after disk',
           `member ${id} sent its vote for ${to} in term ${term}, which is not on its disk`,
         );
-      // Records the vote here too, because a later term may have replaced it on disk in the same write.
+      // Records the vote here too, because the disk may never show it: a later term can replace it in the same write.
       this.voted(id, term, to);
     }
     if (type !== 'append-response') return;
@@ -348,7 +348,8 @@ export class ConsensusChecker {
     this.#leaders.set(term, id);
     this.elections++;
     this.onLeader(id, term);
-    // The leader's first entry is already in its log, but does not change the configuration.
+    // The new leader's first entry is already in its log. That entry does not change the configuration, so the
+    // configuration at the last index is the one that elected the leader.
     const last = core.log.lastIndex();
     const configuration = this.configurationAt(last, core.log.term(last) ?? 0);
     const votes = this.#votes.get(term);

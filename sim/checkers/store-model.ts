@@ -52,7 +52,7 @@ export class StoreModel {
   readonly #eventStart: number[] = [0, 0];
   revision = 1;
   compactedRevision = 1;
-  /** For each log index, the resulting revision and the state hash of the first member that applied it. */
+  /** For each log index, the resulting revision and the state hash of the first member that applied that entry. */
   readonly #after: { revision: number; hash: string }[] = [{ revision: 1, hash: '' }];
 
   constructor(judge: Judge) {

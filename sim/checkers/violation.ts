@@ -9,7 +9,10 @@ export class Violation extends Error {
   }
 }
 
-/** Receives the checkers' reports. It keeps the first report even if production code catches the exception. */
+/**
+ * Receives the checkers' violations. It keeps the first one even if production code catches the exception that
+ * `violation` throws.
+ */
 export interface Judge {
   violation(rule: string, detail: string): never;
 }

@@ -1,6 +1,7 @@
 /**
- * A client that runs one operation at a time against any member, and records each with its times and outcome. Responses
- * are compared with the model immediately. The whole history is checked at the end of the run.
+ * A client that runs one operation at a time against any member, and adds its writes and single-key reads to the run's
+ * history. Responses are compared with the model immediately. The history is checked for linearizability at the end of
+ * the run.
  */
 import { type KeyValue, StoreError, type Transaction, type TransactionResult } from '../../src/store/types.ts';
 import type { Input, Operation, Step, Value } from '../checkers/linearizability.ts';
@@ -74,7 +75,7 @@ export class Client {
     const failure: Step[] = [{ type: 'get', key }];
     if (choice < 0.93 || this.#world.scenario.keys === 1 || !this.#world.scenario.pairs)
       return { ...transactionOf({ type: 'transaction', compare, success: [put], failure }), fenced };
-    // Writes two keys in one transaction.
+    // Writes two keys in one transaction, unless the same key is drawn twice.
     const other = this.#key();
     const success: Step[] = other === key ? [put] : [put, { type: 'put', key: other, value: this.#value() }];
     return { ...transactionOf({ type: 'transaction', compare: [], success, failure: [] }), fenced };

@@ -113,12 +113,12 @@ export class LeaseHolder {
   #renew(id: bigint): void {
     const world = this.#world;
     const { prng } = world;
-    // Sometimes abandons this lease and grants a new one.
+    // Sometimes stops renewing this lease and grants a new one.
     if (prng.chance(0.15)) {
       this.#later(prng.integer(1, 500), () => this.#grant());
       return;
     }
-    // Some renewals come just before or after the expiry.
+    // Delays some renewals until just before or just after the lease expires.
     this.#later(prng.chance(0.35) ? prng.integer(1_800, 2_400) : prng.integer(100, 1_200), () => {
       if (!world.faults) return;
       const callMs = world.events.nowMs;

@@ -1,6 +1,7 @@
 /**
- * Watches a range from a revision on any member, and resumes on another member when it is disconnected. It must see
- * every event of its range exactly once and in order, and no event after it has canceled.
+ * Watches a range from a revision on any member, and reconnects to a random member when it is disconnected. It must see
+ * every event of its range exactly once and in order, unless the event was compacted. It must see no event after it has
+ * canceled a watch.
  */
 import { StoreError, type Watch, type WatchEvent } from '../../src/store/types.ts';
 import { sameEvent } from '../checkers/store-model.ts';
@@ -115,7 +116,8 @@ export class Watcher {
         again(5);
       }
     };
-    // May request a compaction first, which can complete just after the watch has started.
+    // May request a compaction before it opens the watch, so that the compaction can complete just after the watch has
+    // started.
     const compacts = this.nextRevision <= life.store.revision && this.#world.watchesThePast(member);
     life.api.at(compacts ? prng.integer(0, 12) : 0, open);
   }

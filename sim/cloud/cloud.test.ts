@@ -12,7 +12,7 @@ test(`${seeds} seeds of an unreliable cloud: no Node of an existing machine is d
   expect(runs.filter(({ findings }) => findings.length > 0)).toEqual([]);
   if (only) return;
   const sum = (key: 'removedNodes' | 'removedBalancers' | 'faults') => runs.reduce((total, run) => total + run[key], 0);
-  // Guards against runs in which nothing happened.
+  // Checks that the runs removed nodes and load balancers and injected faults, because otherwise they prove nothing.
   expect(sum('removedNodes')).toBeGreaterThan(seeds);
   expect(sum('removedBalancers')).toBeGreaterThan(seeds);
   expect(sum('faults')).toBeGreaterThan(5 * seeds);

@@ -108,8 +108,8 @@ export class Disk {
     for (const [path, file] of files) {
       const { content, synced } = file;
       const grown = content.length > synced.length && content.subarray(0, synced.length).equals(synced);
-      // An appended file keeps any part of the append. A file overwritten within one sector has the old or the new
-      // content.
+      // A file with an unsynced append keeps a random prefix of the appended data. Any other file has its old or new
+      // content, like a file that was overwritten within one sector.
       const survived = grown
         ? Buffer.from(content.subarray(0, prng.integer(synced.length, content.length)))
         : prng.pick([content, synced]);

@@ -1,5 +1,6 @@
 /**
- * Replaces `node:fs/promises` and `node:fs` for production code. It implements the calls in use over a simulated disk.
+ * Replaces `node:fs/promises` and `node:fs` for production code. It implements only the calls that this code makes, on
+ * a simulated disk.
  */
 import type { Lane } from '../runtime/lane.ts';
 import type { Disk, SimulatedFile } from './disk.ts';
@@ -68,7 +69,7 @@ class FileHandle {
     const file = this.#file;
     const content = file?.content;
     return synced(this.#lane, this.#disk, () => {
-      // Syncing a directory makes its entries durable.
+      // A handle without a file is a directory. Syncing it makes the file names durable.
       if (file) file.synced = content!;
       else this.#disk.syncNames();
     });

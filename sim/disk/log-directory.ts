@@ -1,4 +1,7 @@
-/** Replaces `src/raft/log-directory.ts` and its database with a simulated disk. Only one layout is simulated. */
+/**
+ * Replaces `src/raft/log-directory.ts` and its database with a simulated disk. Upgrades of the on-disk layout are not
+ * simulated.
+ */
 import type { Change, LogDatabase, Row } from '../../src/raft/log-database.ts';
 import type { Disk } from './disk.ts';
 import { mounted } from './mounted.ts';

@@ -64,7 +64,7 @@ export class Member implements LaneOwner {
   readonly clock: SkewedClock;
   life: Life | undefined;
   appliedIndex = 0;
-  /** The revision up to which the member's history came from a snapshot. */
+  /** The store's revision after the member last restored a snapshot, or 0 if its current process has restored none. */
   restoredRevision = 0;
   /** Whether a nemesis has damaged its disk, in which case the member may refuse to start. */
   damaged = false;
@@ -99,12 +99,15 @@ export class Member implements LaneOwner {
     return { id: this.id, world: this.world, lane: this.life!.raft };
   }
 
-  /** The ID of the disk with which Raft runs or last ran here, or `none` if the disk is blank. */
+  /** The ID of the disk with which the member runs or last ran Raft, or `none` if its disk is blank. */
   get listening(): string | undefined {
     return this.#isBlank ? 'none' : this.mark;
   }
 
-  /** Starts the process. */
+  /**
+   * Starts the process, unless it is already running. A member whose data is from an epoch that has ended exits
+   * instead.
+   */
   start(): void {
     if (this.running || this.newcomer) return;
     if (this.#isBlank) this.newcomer = new Newcomer(this);

@@ -31,8 +31,8 @@ export class RaftHost {
   #transfers = 0;
   #known: PeerSet = { peers: [], configurationIndex: 0 };
   /**
-   * Maps each caller to this member's configuration index at first contact, which a real member uses to validate
-   * streams.
+   * Maps each caller to this member's configuration index when the caller first made contact. A real member records the
+   * same index for each stream, to validate the caller.
    */
   readonly #callers = new WeakMap<RaftHost, number>();
   /** This member's identity at the time when its process started. */
@@ -103,11 +103,12 @@ export class RaftHost {
       const { configurationIndex } = this.#known;
       const disk = world.member(to)?.listening;
       network.deliver(id, to, once, () => {
-        // A process's in-flight messages are lost with its connections.
+        // In runs that roll disks back, drops the message if the sending process has died, because its connections are
+        // gone.
         if (world.losses.setsBack && this.#member.life?.thread !== this) return;
         world.member(to)?.onRaftLane((peer) => {
-          // Messages to a machine that has lost its disk are lost with its connections, and a blank machine has no
-          // connections.
+          // Drops the message if the receiver's disk was blank when it was sent, or has been replaced since, because
+          // the connection would be gone.
           if (peer.#self.disk === disk && peer.#hears(this, configurationIndex)) arrive(peer);
         });
       });

@@ -26,7 +26,10 @@ function hear(world: World, asked: Member, from: Member): { holding: Holding; ep
   };
 }
 
-/** Makes the member poll its peers periodically during the fault phase. */
+/**
+ * Makes the member poll its peers while faults are injected, and decide after each poll whether to propose or begin a
+ * new epoch.
+ */
 export function lookForEpochs(world: World, member: Member): void {
   const { events, prng } = world;
   const heard = new Map<number, Holding>();

@@ -35,7 +35,8 @@ function digestOf(manifest: Manifest): string {
 
 function fingerprint(manifest: Manifest, live: TypedObject): string {
   if (isJob(manifest)) return jobMark(digestOf(manifest), live);
-  // Use the generation, which ignores status updates. It also ignores labels and annotations, so add those.
+  // Uses the generation, which status updates do not change. Labels and annotations do not change it either, so they
+  // are added. An object without a generation uses its resourceVersion.
   const { uid, generation, resourceVersion, labels, annotations } = live.metadata!;
   const version = generation ? [generation, labels, annotations] : resourceVersion;
   return sha256(JSON.stringify([digestOf(manifest), uid, version])).slice(0, 16);
@@ -70,7 +71,8 @@ export async function applyObject(
     const options = { fieldManager, force: true };
     const applying = cluster.client.patch(resource, reference, 'apply', configuration, undefined, options);
     const live = await applying.catch(async (error: unknown) => {
-      // The Job from an earlier manifest blocks the apply. Set its TTL so that it can expire.
+      // A Job from an earlier version of the manifest blocks the apply, because its spec is immutable. Set its TTL so
+      // that it can expire.
       if (isOwn && isJob(manifest) && isReason(error, 'Invalid')) await letExpire(cluster, manifest, found);
       throw error;
     });

@@ -37,7 +37,9 @@ export function packManifests(name: string, manifests: readonly Manifest[]): { s
   return { secret, reference };
 }
 
-/** @throws AddonError if the Secret is missing, does not match the digest, or cannot be read */
+/**
+ * @throws AddonError if the Secret is missing, does not match the digest, or does not contain a valid list of manifests
+ */
 export function unpackManifests(secret: Secret | undefined, reference: Reference): Manifest[] {
   const refuse = (why: string) =>
     new AddonError(`Secret ${systemNamespace}/${reference.secret} ${why}; enable the add-on again from its files`);

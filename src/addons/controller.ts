@@ -138,7 +138,11 @@ export class AddonController implements Runnable {
     return { requeueAfterMs: refused.some((one) => one.isFailure) ? failedRetryMs : retryMs };
   }
 
-  /** @returns whether it patched the Addon, which triggers the next reconciliation */
+  /**
+   * Records or clears the add-on's previous image, or falls back to that image; see `image-fallback.ts`.
+   *
+   * @returns whether it patched the Addon, which triggers the next reconciliation
+   */
   async #changeImage(addon: Addon, builtIn: BuiltInAddon): Promise<boolean> {
     const podsIn = (namespace: string) => this.#pods.byNamespace(namespace);
     const { patch, afterMs } = planImage(addon, builtIn, podsIn, this.#loop.context.clock.nowMs());

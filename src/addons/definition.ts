@@ -62,7 +62,7 @@ export const addonDefinition: CustomResourceDefinition = {
             {
               apiVersion: { type: 'string' },
               kind: { type: 'string' },
-              // The name becomes a label's value.
+              // The name is limited to 63 characters, because it becomes a label's value.
               metadata: { type: 'object', properties: { name: { type: 'string', maxLength: 63 } } },
               spec,
               status,

@@ -21,7 +21,12 @@ export interface ImageStep {
 export const previousImageOf = ({ metadata }: Addon): string | undefined =>
   metadata?.annotations?.[previousImageAnnotation];
 
-/** @param podsIn is called only while the add-on has a previous image */
+/**
+ * Decides whether to record the previous image, clear that record, fall back to the previous image, or check again
+ * later.
+ *
+ * @param podsIn is called only while the add-on has a previous image
+ */
 export function planImage(
   addon: Addon,
   { options, earlierImages }: BuiltInAddon,

@@ -1,4 +1,7 @@
-/** Decides which objects are never pruned, because deleting them would delete data. */
+/**
+ * Decides which objects are never pruned: system namespaces, objects with the keep annotation, and objects whose
+ * deletion could delete data.
+ */
 import type { CustomResourceDefinition } from '../api/generated/types/apiextensions-v1.ts';
 import type { StatefulSet } from '../api/generated/types/apps-v1.ts';
 import { resources, type TypedObject } from '../api/types.ts';

@@ -98,7 +98,7 @@ export function configurationOf(addon: string, manifest: Manifest, { namespace }
   };
 }
 
-/** Returns the images of all containers, for an air-gapped installation. */
+/** Returns the distinct images of all containers and init containers, at any depth in `value`. */
 export function imagesOf(value: unknown): string[] {
   if (typeof value !== 'object' || value === null) return [];
   const images = Object.entries(value).flatMap(([field, inner]) =>

@@ -12,7 +12,10 @@ export interface Rendered {
   readonly builtIn?: BuiltInAddon | undefined;
 }
 
-/** @throws AddonError */
+/**
+ * @throws AddonError if the stored manifests are unusable, an option is invalid, or the built-in add-on is unknown or
+ * was applied with a higher revision
+ */
 export async function render(client: ApiClient, builtIns: readonly BuiltInAddon[], addon: Addon): Promise<Rendered> {
   const { metadata, spec, status } = addon;
   if (spec.manifests) {

@@ -31,7 +31,12 @@ export function findAddon(client: ApiClient, name: string): Promise<Addon | unde
   return gone(client.get<Addon>(addonResource, { name }));
 }
 
-/** Creates the Addon or replaces its spec. @throws AddonError */
+/**
+ * Creates the Addon or replaces its spec.
+ *
+ * @throws AddonError if the manifests exceed a limit, the add-on is still being removed, or the kind Addon is not
+ * served in time
+ */
 export async function saveAddon(
   client: ApiClient,
   name: string,

@@ -1,4 +1,7 @@
-/** Creates the test objects in an API server, Trimast's or Kubernetes', and sends it a node's requests. */
+/**
+ * A client that creates the test objects in an API server, Trimast's or Kubernetes', and sends a node's requests to
+ * that server.
+ */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';

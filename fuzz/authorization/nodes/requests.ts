@@ -68,6 +68,7 @@ function ofVolumes(stored: Stored): NodeRequest[] {
 
 /**
  * Returns requests with every verb on a resource or subresource, for the node's own object and for the other node's.
+ * For a resource, it also returns requests on the collection.
  */
 export function ofResource({ root, name, namespaced }: Served, stored: Stored): NodeRequest[] {
   const [resource, subresource] = name.split('/');

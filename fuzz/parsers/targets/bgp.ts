@@ -66,7 +66,7 @@ export const target: Target = async (prng) => {
       connection.push(Buffer.concat([open(prng), keepalive]));
       return await flood(connection, () => refresh);
     }
-    // Corrupt only the body of the OPEN message, so that the parser gets as far as the options.
+    // Corrupts the body of the OPEN message but not its header, so that the parser gets as far as the options.
     const first = message(1, damage(prng, open(prng).subarray(19)).subarray(0, 4_000));
     const rest = Buffer.concat(times(prng.integer(0, 10), () => anyMessage(prng)));
     await turn();

@@ -13,7 +13,10 @@ function control(type: number, flags: number, payload: Buffer): Buffer {
   return Buffer.concat([uint32(0x8003_0000 | type, (flags << 24) | payload.length), payload]);
 }
 
-/** Corrupts the headers before compression, because corrupt compressed data would rarely inflate. */
+/**
+ * Generates a compressed header block. The headers are corrupted before compression, because corrupt compressed data
+ * would rarely inflate.
+ */
 function oddHeaders(prng: Prng): Buffer {
   const sized = (bytes: Buffer) => Buffer.concat([uint32(bytes.length), bytes]);
   const name = Buffer.from(prng.pick(['streamtype', '__proto__', '']));

@@ -1,4 +1,4 @@
-/** A faulty parser for the supervisor's test. The query string of the module's URL selects the fault. */
+/** A faulty parser for testing `supervise.ts`. The query string of the module's URL selects the fault. */
 import type { Target } from '../types.ts';
 
 const fault = new URL(import.meta.url).search.slice(1);

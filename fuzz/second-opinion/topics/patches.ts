@@ -95,7 +95,7 @@ function pointers(value: unknown, at = ''): string[] {
 }
 
 function operations(prng: Prng, object: Json): Json[] {
-  // Leaves out the root, `apiVersion` and `kind`, which cannot be patched.
+  // Leaves out the root, `apiVersion` and `kind`, which a patch must not change.
   const known = ['/metadata', ...pointers(object)].filter((pointer) => !['', '/apiVersion', '/kind'].includes(pointer));
   const place = (): string => {
     const pointer = prng.pick(known);

@@ -27,7 +27,7 @@ function labelTerm(prng: Prng): string {
   }
 }
 
-/** Inserts, replaces or removes one character in about a fifth of the calls. */
+/** Inserts, replaces or removes one character in up to a fifth of the calls. */
 function damaged(prng: Prng, text: string): string {
   if (prng.chance(0.8)) return text;
   const at = prng.integer(0, text.length);

@@ -33,7 +33,10 @@ export function secretNamesOf({ spec }: HelmChart, config: ChartValues | undefin
   return references.flatMap((one) => one?.name ?? []);
 }
 
-/** @throws AddonError if the chart is incomplete or something that it names is missing */
+/**
+ * @throws AddonError if the chart's source is missing or invalid, a Secret, key or ConfigMap that it names is missing,
+ * or the files are too large
+ */
 export function installCommand(chart: HelmChart, config: ChartValues | undefined, sources: Sources): HelmCommand {
   const { spec, metadata } = chart;
   const files: Record<string, string> = {};
