@@ -49,7 +49,7 @@ it('300 generated requests violate no invariant', async () => {
   }
 });
 
-it('the same seed gives the same request kinds and response codes', async () => {
+it('the same seed gives the same sequence of case kinds and status codes', async () => {
   const first: string[] = [];
   for (let run = 0; run < 2; run++) {
     const target = await startInProcess(pki);

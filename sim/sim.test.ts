@@ -30,7 +30,7 @@ test('seeds 1 to 200 and the regression seeds keep every invariant, make progres
   expect(sum('reads')).toBeGreaterThan(340);
 }, 240_000);
 
-test('writes resume in time after the leader is killed or frozen, for every disk and link latency', async () => {
+test('writes resume in time after the leader is killed or frozen, for each tested pair of disk and link latencies', async () => {
   expect(await runGrid(3, 10_000, () => {})).toEqual([]);
 });
 

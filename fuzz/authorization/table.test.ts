@@ -72,7 +72,7 @@ function isOfOwnKinds({ apiGroups = [] }: PolicyRule): boolean {
   );
 }
 
-it(`the default roles and bindings match Kubernetes ${table.version}`, async () => {
+it(`the default roles and bindings match Kubernetes ${table.version}, apart from rules for Trimast's own kinds`, async () => {
   for (const kind of ['clusterroles', 'clusterrolebindings', 'roles', 'rolebindings'] as const) {
     const all = (await test.client.list<TypedObject & { rules?: PolicyRule[] }>(rbac(kind))).items;
     const items = all.filter(({ rules = [] }) => rules.length === 0 || !rules.every(isOfOwnKinds));
@@ -102,7 +102,7 @@ function ruleText(rule: object): string {
   return JSON.stringify(Object.entries(rule).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-it("every authorization decision matches kube-apiserver's", async () => {
+it('the authorizer agrees with every decision recorded from kube-apiserver', async () => {
   const differences: string[] = [];
   let count = 0;
   for (const [index, subject] of table.subjects.entries()) {

@@ -25,7 +25,7 @@ test.each(parserNames)(
   },
 );
 
-test('a small compressed log message cannot unpack into millions of objects', async () => {
+test('a small compressed log message that unpacks into a million objects is rejected for its memory use', async () => {
   const count = 1_000_000;
   const packed = gzipSync(Buffer.concat([Buffer.from([0xdd]), uint32(count), Buffer.alloc(count, 0x80)]));
   const options = Buffer.from('\x81\xaacompressed\xa4gzip', 'latin1');

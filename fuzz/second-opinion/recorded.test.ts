@@ -15,7 +15,7 @@ const recorded: Recorded = JSON.parse(
   gunzipSync(readFileSync(new URL('./recorded.json.gz', import.meta.url))).toString(),
 );
 
-it.each(topics)('$name: results match those of the Go libraries', (topic) => {
+it.each(topics)('$name: results match those recorded from the Go libraries', (topic) => {
   const cases = recorded[topic.name] ?? [];
   expect(cases.length).toBeGreaterThan(100);
   expect(cases.flatMap(({ input, answer }) => compare(topic, input, answer) ?? []).slice(0, 3)).toEqual([]);

@@ -122,7 +122,7 @@ test('a step sees the writes of earlier steps in its transaction', () => {
   expect(verdict(operation(1, 2, input, { values: [undefined] }))).toBe('violation');
 });
 
-test('checks independent keys separately, and names the key with the violation', () => {
+test('a violation among independent keys names only the affected key', () => {
   const found = checkLinearizability([
     put(1, 2, 'a', 'x'),
     put(1, 2, 'a', 'y'),

@@ -5,7 +5,7 @@ import { type CloudRun, runCloud } from './run.ts';
 const seeds = Number(process.env.TRIMAST_CLOUD_SEEDS ?? 100);
 const only = process.env.TRIMAST_SEED;
 
-test(`${seeds} seeds of an unreliable cloud: no Node of an existing machine is deleted, nothing leaks, and API and cloud converge`, async () => {
+test(`${seeds} seeds of an unreliable cloud: no Node of an existing machine is deleted, no route or load balancer leaks, and API and cloud converge`, async () => {
   const runs: CloudRun[] = [];
   const numbers = only ? [Number(only)] : Array.from({ length: seeds }, (_, index) => index + 1);
   for (const seed of numbers) runs.push(await runCloud(seed));

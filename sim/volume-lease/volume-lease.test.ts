@@ -10,7 +10,7 @@ test(`seeds 1 to ${seeds}: a volume is never mounted on two nodes, and moves fro
   expect(mounts).toBeGreaterThan(2 * seeds);
 }, 3_600_000);
 
-test('a seed gives the same run every time', () => {
+test('running a seed twice gives the same result', () => {
   expect(runSeed(7)).toEqual(runSeed(7));
 });
 

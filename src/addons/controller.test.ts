@@ -216,7 +216,7 @@ describe('add-ons', { timeout: 60_000 }, () => {
     expect([await value('a'), await value('b'), await value('c')]).toEqual(['theirs', undefined, undefined]);
   });
 
-  it('prunes nothing while a manifest is rejected, unknown or tampered with', async () => {
+  it('prunes nothing while a manifest is invalid, has an unknown kind, is listed twice or was tampered with', async () => {
     const { client, enable, value, lead, until } = await setUp();
     await enable([config('a')]);
     await enable([config('Bad_Name')], /^Failed: ConfigMap default\/Bad_Name: .*invalid/);
@@ -230,7 +230,7 @@ describe('add-ons', { timeout: 60_000 }, () => {
     expect(await value('a')).toBe('1');
   });
 
-  it('reports an image that cannot be pulled', async () => {
+  it('reports an image that cannot be pulled as a failure, until the manifest names another image', async () => {
     const { client, enable, until } = await setUp();
     await enable(
       [object('apps/v1', 'Deployment', 'web', { spec: { selector: { matchLabels: labels }, template } })],

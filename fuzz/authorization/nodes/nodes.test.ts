@@ -57,7 +57,7 @@ test(`a node's requests are refused and allowed as in Kubernetes ${real.version}
   ]);
 });
 
-test("among Trimast's own kinds, a node can access only log pipelines", async () => {
+test('of the kinds that only Trimast serves, a node can access only LogPipelines', async () => {
   const known = new Set(real.served.map(({ root, name }) => `${root}/${name}`));
   const own = (await client.discover()).filter(({ root, name }) => !known.has(`${root}/${name}`));
   const codes = await client.ask(own.flatMap((one) => ofResource(one, stored)));

@@ -6,7 +6,7 @@ import { addonCluster, patience } from '../testing/cluster.ts';
 import { ingress } from './ingress.ts';
 import { dynamicConfiguration, traefikArguments } from './ingress-settings.ts';
 
-it('the API accepts every object of ingress, and refuses a route that Traefik could not decode', async () => {
+it('the API accepts every object of the ingress add-on, and rejects an IngressRoute with a field of the wrong type', async () => {
   const { client, until } = await addonCluster();
   await saveAddon(client, 'ingress', { options: { nodes: 'edge=true' } });
   const applied = async () =>
@@ -23,7 +23,7 @@ it('the API accepts every object of ingress, and refuses a route that Traefik co
   );
 }, 60_000);
 
-it('options are checked and defaulted', () => {
+it('an empty option gets its default, and an unknown or malformed option is rejected', () => {
   expect(imagesOf(ingress.render(resolveOptions(ingress, { image: '' })))).toEqual([
     'docker.io/library/traefik:v3.7.13',
   ]);

@@ -11,7 +11,7 @@ const issuerSpec = (options?: Record<string, string>) =>
   render(options).find(({ kind }) => kind === 'ClusterIssuer')?.spec;
 
 describe('render', () => {
-  test('the pinned images have the version of the imported chart', () => {
+  test('the imported Deployments are labeled with the version to which the images are pinned', () => {
     const deployments = render().filter(({ kind }) => kind === 'Deployment');
     const versions = deployments.map(({ metadata }) => metadata.labels?.['app.kubernetes.io/version']);
     expect(versions).toEqual([certManagerVersion, certManagerVersion, certManagerVersion]);
@@ -79,7 +79,7 @@ describe('the state of the issuer', () => {
     message,
   });
 
-  test('is ready only with an account for the current options', () => {
+  test('is ready only if the Ready condition is True for the current generation', () => {
     const registering = { isFailure: false, message: `registering an account with ${server}` };
     expect(problem()).toEqual(registering);
     expect(problem(ready('True', 1))).toEqual(registering);
@@ -91,7 +91,7 @@ describe('the state of the issuer', () => {
     [`Get "${server}": dial tcp: i/o timeout`, `cannot reach the ACME server ${server} (dial tcp: i/o timeout)`],
     [`Get "${server}": tls: x509: certificate signed by unknown authority`, 'pass --set-file ca=FILE'],
     ['400 urn:ietf:params:acme:error:invalidContact: forbidden domain', 'invalidContact: forbidden domain'],
-  ])('reports a failure with an explanation if the registration fails with %s', (cause, expected) => {
+  ])('is a failure with an explanation if the registration fails with %s', (cause, expected) => {
     const found = problem(ready('False', 2, `Failed to register ACME account: ${cause}`));
     expect(found).toEqual({ isFailure: true, message: expect.stringContaining(expected) });
   });

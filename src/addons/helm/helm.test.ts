@@ -128,7 +128,7 @@ describe('the controller', { timeout: 60_000 }, () => {
     expect([stored.metadata?.labels?.status, release.info.status]).toEqual(['failed', 'failed']);
   });
 
-  it('does not uninstall a release that it has never written', async () => {
+  it('does not uninstall a release that the deleted HelmChart has never written to', async () => {
     const { client, job, storeRevision } = await setUp();
     await storeRevision('deployed');
     await client.create(helmResources.charts, chartOf({ chart: 'c' }));

@@ -47,7 +47,7 @@ async function setUp() {
 }
 
 describe("a release's revisions", { timeout: 120_000 }, () => {
-  it('cannot be written by an editor of the namespace while the chart exists', async () => {
+  it('are protected from a namespace administrator while the chart exists, except for harmless updates', async () => {
     const { client, clientFor, says } = await setUp();
     const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name: 'team' };
     const rbac = (resource: string) => ({ group: roleRef.apiGroup, version: 'v1', resource });
@@ -119,7 +119,7 @@ describe("a release's revisions", { timeout: 120_000 }, () => {
     expect(await jobs()).toEqual([]);
   });
 
-  it('run their uninstall hooks only on approval if they were stored before the chart', async () => {
+  it('block an uninstall until they are approved, if they predate the chart and have delete hooks', async () => {
     const { client, jobs, says, annotate } = await setUp();
     await client.create(resources.secrets, revision(json({ hooks: [{ events: ['pre-delete'] }] })));
     await client.create(helmResources.charts, chartOf({ [adoptAnnotation]: 'true' }));
