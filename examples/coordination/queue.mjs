@@ -20,7 +20,7 @@ export function work(etcd, queue, handle) {
       compare: [{ target: 'LEASE', key: takenKey(key), lease }],
       success: [{ requestDeleteRange: { key } }, { requestDeleteRange: { key: takenKey(key) } }],
     });
-    if (!succeeded) throw new Error('the lease had ended: another worker does this job, too');
+    if (!succeeded) throw new Error('the lease has expired, so another worker may run this job again');
     return result;
   });
 }

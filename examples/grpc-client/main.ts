@@ -135,7 +135,9 @@ async function watchUntilAvailable(
 async function main(): Promise<void> {
   const { ca, cert, key } = flags;
   if (!ca || !cert || !key)
-    throw new Error('--ca, --cert and --key are required: PEM files of the CA and of a client certificate');
+    throw new Error(
+      '--ca, --cert and --key are required: the PEM files of the CA certificate, a client certificate and its key',
+    );
   const deadline = Date.now() + Number(flags['timeout-seconds']) * 1000;
   const client = new GrpcClient(
     ResourceService,

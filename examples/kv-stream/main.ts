@@ -26,7 +26,7 @@ const { values } = parseArgs({
   },
 });
 if (!values.endpoints || !values.cacert || !values.cert || !values.key) {
-  console.error('--endpoints, --cacert, --cert and --key are needed: see "trimast status"');
+  console.error('--endpoints, --cacert, --cert and --key are required; "trimast status" prints their values');
   process.exit(2);
 }
 const addresses = values.endpoints.split(',').map((endpoint) => endpoint.replace('https://', ''));

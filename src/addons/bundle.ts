@@ -23,7 +23,7 @@ export function packManifests(name: string, manifests: readonly Manifest[]): { s
   const packed = gzipSync(json, { level: 9 });
   if (manifests.length > maxObjects || json.length > maxJsonBytes || packed.length > maxPackedBytes)
     throw new AddonError(
-      `an add-on holds at most ${maxObjects} objects and 16 MiB (1 MiB compressed); split ${name} into several`,
+      `an add-on can hold at most ${maxObjects} objects and 16 MiB of JSON (1 MiB compressed); split ${name} into several add-ons`,
     );
   const digest = sha256(packed);
   const reference = { secret: `addon-${name}-${digest.slice(0, 10)}`, sha256: digest };
@@ -45,7 +45,7 @@ export function unpackManifests(secret: Secret | undefined, reference: Reference
     new AddonError(`Secret ${systemNamespace}/${reference.secret} ${why}; enable the add-on again from its files`);
   if (!secret) throw refuse('is missing');
   const packed = Buffer.from(secret.data?.[dataKey] ?? '', 'base64');
-  if (sha256(packed) !== reference.sha256) throw refuse('does not match its digest');
+  if (sha256(packed) !== reference.sha256) throw refuse('does not match its digest in the Addon');
   let manifests: unknown;
   try {
     manifests = JSON.parse(gunzipSync(packed, { maxOutputLength: maxJsonBytes }).toString('utf8'));
@@ -53,7 +53,9 @@ export function unpackManifests(secret: Secret | undefined, reference: Reference
     throw refuse(`cannot be read (${(error as Error).message})`);
   }
   if (!Array.isArray(manifests) || manifests.length > maxObjects || !manifests.every(isManifest))
-    throw refuse(`is not a list of at most ${maxObjects} objects`);
+    throw refuse(
+      `does not contain a list of at most ${maxObjects} objects, each with apiVersion, kind and metadata.name`,
+    );
   return manifests;
 }
 

@@ -67,5 +67,5 @@ export function planImage(
 export function fallbackMessage(addon: Addon, { name, options }: BuiltInAddon): string | undefined {
   const previous = previousImageOf(addon);
   if (!previous || previous !== addon.spec.options?.image) return undefined;
-  return `it still runs ${previous}, because the new image could not be pulled. Load ${options.image?.default}, then run "trimast addon enable ${name} --set image="`;
+  return `the add-on still runs ${previous}, because the new image could not be pulled. Load ${options.image?.default} onto the nodes, then run "trimast addon enable ${name} --set image="`;
 }

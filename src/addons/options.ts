@@ -6,14 +6,16 @@ export function resolveOptions(addon: BuiltInAddon, given: OptionValues = {}): O
   const names = Object.keys(addon.options);
   const unknown = Object.keys(given).find((name) => !names.includes(name));
   if (unknown !== undefined)
-    throw new AddonError(`${addon.name} has no option "${unknown}"; it has: ${names.join(', ') || 'none'}`);
+    throw new AddonError(
+      `the add-on ${addon.name} has no option "${unknown}"; its options are: ${names.join(', ') || 'none'}`,
+    );
   return Object.fromEntries(
     Object.entries(addon.options).map(([name, option]) => {
       const value = given[name] || option.default || '';
       if (value === '' && option.required)
         throw new AddonError(`${addon.name} needs --set ${name}=VALUE: ${option.description}`);
       if (value !== '' && option.pattern && !option.pattern.test(value)) {
-        const expected = option.expected ?? `a match of ${option.pattern}`;
+        const expected = option.expected ?? `a value that matches ${option.pattern}`;
         throw new AddonError(`option ${name}: expected ${expected}, got ${JSON.stringify(value.slice(0, 100))}`);
       }
       return [name, value];

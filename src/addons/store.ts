@@ -47,7 +47,9 @@ export async function saveAddon(
   await ensureKind(client);
   const old = await findAddon(client, name);
   if (old?.metadata?.deletionTimestamp)
-    throw new AddonError(`${name} is still being removed: ${old.status?.message ?? 'try again in a moment'}`);
+    throw new AddonError(
+      `the add-on ${name} is still being removed: ${old.status?.message ?? 'try again in a moment'}`,
+    );
   const secretKey = (secret: string) => ({ namespace: systemNamespace, name: secret });
   if (bundle) await replaceSecret(client, bundle.secret);
   const value = { ...spec, ...(bundle && { manifests: bundle.reference }) };

@@ -47,7 +47,7 @@ export const certificates: BuiltInAddon = {
     ca: {
       description: "the CA that signed the ACME server's own certificate, if it is not a public one",
       pattern: /^(?!.*PRIVATE KEY-----)(?=.*-----BEGIN CERTIFICATE-----)/s,
-      expected: 'PEM certificates without a private key, as from --set-file ca=FILE',
+      expected: 'PEM certificates without a private key (use --set-file ca=FILE)',
     },
     'ingress-class': {
       description: "the IngressClass that answers HTTP-01 challenges, if it is not the cluster's default",
@@ -107,7 +107,8 @@ function issuerProblem({ metadata, spec, status }: Issuer): Problem | undefined 
   const message = ready.message ?? '';
   // Go's HTTP client reports a failed request as: Get "URL": cause.
   const cause = /\b(?:Get|Head|Post) "[^"]*": (.*)/s.exec(message)?.[1];
-  if (cause === undefined) return failure(`no account at the ACME server ${server}: ${message}`);
+  if (cause === undefined)
+    return failure(`cert-manager could not register an account with the ACME server ${server}: ${message}`);
   if (cause.includes('x509:'))
     return failure(
       `the ACME server ${server} is not trusted (${cause}); if it has a private CA, pass --set-file ca=FILE`,

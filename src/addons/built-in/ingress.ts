@@ -37,7 +37,7 @@ export const ingress: BuiltInAddon = {
     nodes: {
       description: 'run only on nodes with these labels',
       pattern: /^[\w./-]+=[\w.-]*(,[\w./-]+=[\w.-]*)*$/,
-      expected: 'LABEL=VALUE, separated by commas',
+      expected: 'comma-separated LABEL=VALUE pairs',
     },
     args: {
       description: 'more flags for Traefik; they override those of the add-on',

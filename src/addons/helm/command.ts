@@ -67,7 +67,9 @@ export function installCommand(chart: HelmChart, config: ChartValues | undefined
   const source = content ? file('chart.tgz', content) : spec.chart;
   if (!source) throw new AddonError('the HelmChart needs spec.chart or spec.chartContent');
   if (source.includes('%{KUBERNETES_API}%'))
-    throw new AddonError("spec.chart names a file of k3s' API server; use a repository or spec.chartContent");
+    throw new AddonError(
+      'spec.chart contains %{KUBERNETES_API}%, which only k3s supports; use a repository or spec.chartContent',
+    );
 
   const { namespace, name } = releaseOf(chart);
   const flags = [
@@ -93,7 +95,9 @@ export function installCommand(chart: HelmChart, config: ChartValues | undefined
       .map(setFlag),
   ].filter((one): one is string => Boolean(one));
   if (Object.values(files).reduce((sum, one) => sum + Buffer.byteLength(one, 'base64'), 0) > maxInputBytes)
-    throw new AddonError('the chart and its values exceed 1 MiB; serve the chart from a repository');
+    throw new AddonError(
+      'spec.chartContent, the values and the other files for Helm exceed 1 MiB in total; serve the chart from a repository, or reduce the values',
+    );
   const credentials = authSecret ? ['--username=$(username)', '--password=$(password)'] : [];
   return { args: ['upgrade', '--install', ...flags.map(literal), ...credentials, '--', name, literal(source)], files };
 }

@@ -78,7 +78,7 @@ function policySpec(chart: HelmChart): object {
         expression:
           "authorizer.group('*').resource('*').check(request.operation == 'DELETE' ? 'delete' : '*').allowed()",
         reason: 'Forbidden',
-        message: `HelmChart ${keyOf(chart)} manages this release with full rights, so changing its revisions needs cluster-admin`,
+        message: `this Secret is a revision of a Helm release that HelmChart ${keyOf(chart)} manages with full rights, so writing or deleting the Secret needs cluster-admin`,
       },
     ],
   };

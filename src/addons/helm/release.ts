@@ -48,7 +48,10 @@ export async function adoptRelease(client: ApiClient, chart: HelmChart): Promise
   const advice = `to run Helm, remove the annotation ${adoptAnnotation}`;
   if (!latest) throw new AddonError(`there is no release ${namespace}/${name} to adopt; ${advice}`);
   const status = labelOf(latest, 'status');
-  if (status !== 'deployed') throw new AddonError(`the release to adopt is ${status} and not deployed; ${advice}`);
+  if (status !== 'deployed')
+    throw new AddonError(
+      `the release cannot be adopted, because the status of its latest revision is "${status}", not "deployed"; ${advice}`,
+    );
   const patch = { metadata: { labels: { [chartLabel]: chart.metadata?.uid } } };
   await client.patch(resources.secrets, { namespace, name: latest.metadata!.name! }, 'merge', patch);
 }

@@ -21,7 +21,9 @@ export function unusedConfigWarnings(context: ControllerContext): Runnable {
     const ageMs = loop.nowMs - Date.parse(String(config.metadata?.creationTimestamp));
     if (ageMs >= 0 && ageMs < graceMs) return { requeueAfterMs: graceMs - ageMs };
     const advice =
-      config.metadata?.name === 'traefik' ? '; the add-on "ingress" is not a chart and has its own options' : '';
+      config.metadata?.name === 'traefik'
+        ? '; to configure Traefik, set the options of the add-on "ingress", which does not use Helm'
+        : '';
     const message = `these values have no effect, because there is no HelmChart ${keyOf(config)}${advice}`;
     loop.recorder.record({ ...config, apiVersion: `${helmGroup}/v1`, kind }, 'Warning', 'NoHelmChart', message);
     return { requeueAfterMs: repeatMs };

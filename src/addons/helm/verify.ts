@@ -58,8 +58,8 @@ export async function verifyRevisions(
     } catch (error) {
       if (!(error instanceof AddonError)) throw error;
       throw new AddonError(
-        `Helm does not run, because others could write Secret ${release.namespace}/${metadata?.name}, and ${error.message}. ` +
-          `Review "helm get all", then annotate this HelmChart with ${trustAnnotation}=${upTo}`,
+        `Helm was not run: a user without cluster-admin could have written the revision in Secret ${release.namespace}/${metadata?.name}, and ${error.message}.` +
+          `Review the release with "helm get all", then annotate this HelmChart with ${trustAnnotation}=${upTo}`,
       );
     }
   };
@@ -76,7 +76,7 @@ export async function verifyRevisions(
     await checked(one, async () => {
       const { manifest, hooks } = read(one, release);
       if (isUninstall && /-delete/.test(JSON.stringify((hooks ?? []).map((hook) => hook?.events))))
-        throw new AddonError('it has hooks that run on uninstall');
+        throw new AddonError('the revision has hooks that run on uninstall');
       for (const object of objectsIn(manifest ?? '')) await requireOwned(cluster, object, release);
     });
 }
@@ -84,11 +84,11 @@ export async function verifyRevisions(
 async function requireOwned(cluster: ClusterObjects, object: Manifest, release: ReleaseKey): Promise<void> {
   const kind = cluster.kindOf(object);
   const reference = referenceTo(object, kind?.namespaced ?? true, release.namespace);
-  if (!kind) throw new AddonError(`it lists ${describe(reference)}, whose kind is unknown`);
+  if (!kind) throw new AddonError(`the revision lists ${describe(reference)}, whose kind the cluster does not serve`);
   const live = await cluster.get(reference);
   const owner = (key: string) => live?.metadata?.annotations?.[`meta.helm.sh/release-${key}`];
   if (live && (owner('name') !== release.name || owner('namespace') !== release.namespace))
-    throw new AddonError(`it lists ${describe(reference)}, which does not belong to the release`);
+    throw new AddonError(`the revision lists ${describe(reference)}, which does not belong to the release`);
 }
 
 /**
@@ -104,10 +104,11 @@ function read(revision: Secret, { name, namespace }: ReleaseKey): StoredRelease 
     Number.isSafeInteger(release.version ?? 0) &&
     [release, ...hooks].every((part) => Object.keys(part ?? {}).every((key) => /^[a-z_]+$/.test(key))) &&
     countKeys(text) === countKeys(JSON.stringify(release));
-  if (!isPlain) throw new AddonError('it is not in the form that Helm writes');
+  if (!isPlain) throw new AddonError('the revision is not in the format that Helm writes');
   if ((release.name ?? name) !== name || (release.namespace ?? namespace) !== namespace)
-    throw new AddonError('it describes another release');
-  if (revision.metadata?.ownerReferences?.length) throw new AddonError('it has an owner that can delete it');
+    throw new AddonError('the revision describes another release');
+  if (revision.metadata?.ownerReferences?.length)
+    throw new AddonError('the Secret has ownerReferences, so garbage collection could delete it');
   return release;
 }
 
@@ -132,7 +133,7 @@ function objectsIn(manifest: string): Manifest[] {
     if (Array.isArray(items)) return [...(isManifest(value) ? [value] : []), ...items.flatMap(flatten)];
     if (value === null || value === undefined) return [];
     if (isManifest(value)) return [value];
-    throw new AddonError('it lists an object without a kind or name');
+    throw new AddonError('the revision lists an object without apiVersion, kind or metadata.name');
   };
   const documents = parsed(() => manifest.split(/^---/m).flatMap((text) => readDocuments(text)));
   return documents.flatMap(({ value }) => flatten(value));
@@ -143,6 +144,6 @@ function parsed<T>(parse: () => T): T {
     return parse();
   } catch {
     // Omit the parser's message, because it may quote a Secret of the release.
-    throw new AddonError('it cannot be parsed');
+    throw new AddonError('the revision cannot be parsed');
   }
 }
