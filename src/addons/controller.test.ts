@@ -152,7 +152,7 @@ describe('add-ons', { timeout: 60_000 }, () => {
     await lead({ builtIns: [version(2)] });
     await expect.poll(() => value('web'), patience).toBe('web:2');
     await start('offline', 'web:2', { waiting: { reason: 'ImagePullBackOff' } });
-    await until('web', /^Ready: it still runs web:1.*Load web:2.*--set image=/);
+    await until('web', /^Ready: the add-on still runs web:1.*Load web:2.*--set image=/);
     expect(await value('web')).toBe('web:1');
 
     // Once the new image has run, a failed pull is an ordinary failure.

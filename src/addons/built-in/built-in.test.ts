@@ -27,7 +27,7 @@ it('an empty option gets its default, and an unknown or malformed option is reje
   expect(imagesOf(ingress.render(resolveOptions(ingress, { image: '' })))).toEqual([
     'docker.io/library/traefik:v3.7.13',
   ]);
-  expect(() => resolveOptions(ingress, { imgae: 'x' })).toThrow(/no option "imgae"; it has: image, /);
+  expect(() => resolveOptions(ingress, { imgae: 'x' })).toThrow(/no option "imgae"; its options are: image, /);
   expect(() => resolveOptions(ingress, { args: 'debug' })).toThrow(/option args: expected flags/);
 });
 

@@ -44,7 +44,7 @@ describe('installCommand', () => {
     [{}, /needs spec.chart/],
     [{ chartContent: 'not base64!' }, /not Base64/],
     [{ chart: 'c', valuesSecrets: [{ name: 'x' }] }, /Secret default\/x is missing/],
-    [{ chart: 'https://%{KUBERNETES_API}%/static/charts/a.tgz' }, /k3s' API server/],
+    [{ chart: 'https://%{KUBERNETES_API}%/static/charts/a.tgz' }, /only k3s supports/],
   ])('refuses %j', (spec, message) => {
     expect(() => installCommand(chartOf(spec), undefined, none)).toThrow(message);
   });
@@ -68,9 +68,13 @@ describe('planRun', () => {
       { action: 'start' },
     ],
     ['does not repeat a success whose Job is gone', { run: { ...running, state: 'Succeeded' } }, { action: 'wait' }],
-    ['backs off', { run: failed, job, nowMs: 10_000 }, { action: 'wait', afterMs: 20_000 }],
-    ['retries', { run: failed, job, nowMs: 30_000 }, { action: 'start', run: { number: 2, failures: 2 } }],
-    ['stops at the limit', { run: failed, job, nowMs: 1e9, maxRetries: 1 }, { action: 'wait' }],
+    ['backs off after a failure', { run: failed, job, nowMs: 10_000 }, { action: 'wait', afterMs: 20_000 }],
+    [
+      'retries after the backoff',
+      { run: failed, job, nowMs: 30_000 },
+      { action: 'start', run: { number: 2, failures: 2 } },
+    ],
+    ['stops retrying at the retry limit', { run: failed, job, nowMs: 1e9, maxRetries: 1 }, { action: 'wait' }],
     ['retries when the Job is deleted', { run: failed, maxRetries: 0 }, { action: 'start' }],
     ['starts at once with new inputs', { run: failed, job, inputs: 'b' }, { action: 'start', run: { failures: 0 } }],
   ])('%s', (_, seen, step) => {

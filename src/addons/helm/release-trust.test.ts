@@ -101,8 +101,8 @@ describe("a release's revisions", { timeout: 120_000 }, () => {
         /foreign/,
       ],
       [[revision(json({ namespace: 'kube-public' }))], /another release/],
-      [[revision(json({ Manifest: foreign }))], /not in the form/],
-      [[revision(json({ manifest: foreign }).replace(/}$/, ',"manifest":null}'))], /not in the form/],
+      [[revision(json({ Manifest: foreign }))], /not in the format/],
+      [[revision(json({ manifest: foreign }).replace(/}$/, ',"manifest":null}'))], /not in the format/],
     ];
     const cluster = new ClusterObjects(
       client,

@@ -58,7 +58,7 @@ export async function verifyRevisions(
     } catch (error) {
       if (!(error instanceof AddonError)) throw error;
       throw new AddonError(
-        `Helm was not run: a user without cluster-admin could have written the revision in Secret ${release.namespace}/${metadata?.name}, and ${error.message}.` +
+        `Helm was not run: a user without cluster-admin could have written the revision in Secret ${release.namespace}/${metadata?.name}, and ${error.message}. ` +
           `Review the release with "helm get all", then annotate this HelmChart with ${trustAnnotation}=${upTo}`,
       );
     }
