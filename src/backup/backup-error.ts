@@ -3,7 +3,7 @@ export type BackupErrorCode =
   /** The file is truncated, modified or not a backup. */
   | 'damaged'
   | 'not-found'
-  /** The backup target refuses the request or does not respond. */
+  /** The backup target refuses the request, does not respond, or cannot be read or written. */
   | 'unavailable'
   | 'invalid';
 

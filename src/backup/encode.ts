@@ -1,4 +1,4 @@
-/** Writes a backup: see format.ts. */
+/** Encodes a backup. format.ts describes the layout. */
 import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { crc32, gzip, zstdCompress } from 'node:zlib';

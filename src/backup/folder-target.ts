@@ -27,8 +27,8 @@ export class FolderTarget implements BackupTarget {
     const path = join(this.#dir, name);
     const temporary = `${path}.${process.pid}.tmp`;
     try {
-      // Removes any existing entry and creates the file exclusively. Root also writes in the master's directory, and
-      // must not follow a symbolic link there.
+      // Removes any existing entry and creates the file exclusively. This also runs as root in a directory that the
+      // master can write to, so it must not follow a symbolic link there.
       await rm(temporary, { force: true });
       const file = await open(temporary, 'wx', 0o600);
       try {

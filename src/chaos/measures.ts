@@ -32,14 +32,14 @@ export interface FailureCount {
 
 export interface Measures {
   readonly operations: { readonly done: number; readonly refused: number; readonly unknown: number };
-  /** Why operations were refused or have an unknown outcome, the most frequent reason first. */
+  /** The five most frequent reasons why operations were refused or have an unknown outcome, the most frequent first. */
   readonly failures: readonly FailureCount[];
   /**
    * The latencies of completed operations that began or ended during a fault. A fault lasts until it is fully healed.
    */
   readonly duringFaults: Latencies;
   readonly betweenFaults: Latencies;
-  /** The longest periods without an acknowledged write, longest first. */
+  /** The five longest periods without an acknowledged write, longest first. */
   readonly longestGaps: readonly Gap[];
   /** Statistics of the longest write gap of each fault, by fault kind. */
   readonly gapsByFault: Readonly<
@@ -116,8 +116,9 @@ interface OwnedGap extends Gap {
 }
 
 /**
- * The times without an acknowledged write, including those at the start and the end of `load`. A gap belongs to the
- * last fault that started before the gap ended, unless that fault was over well before the gap.
+ * Returns the periods without an acknowledged write, including those at the start and the end of `load`. A gap belongs
+ * to the last fault that started before the gap ended, unless that fault ended more than `aftermathMs` before the gap
+ * began.
  */
 export function writeGaps(
   operations: readonly RecordedOperation[],

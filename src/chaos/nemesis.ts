@@ -19,7 +19,7 @@ export interface FaultRecord {
 export interface NemesisOptions {
   readonly target: ChaosTarget;
   readonly plan: readonly PlannedFault[];
-  /** After this time, a delayed plan starts only fault kinds that have not run yet. */
+  /** After this time, only fault kinds that have not run yet are started. */
   readonly durationMs: number;
   /** Milliseconds since the run began. */
   readonly nowMs: () => number;

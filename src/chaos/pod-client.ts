@@ -32,8 +32,8 @@ export interface PodClient {
 }
 
 /**
- * Returns a client that creates `namespace` at the start and deletes it at cleanup. The image must contain `sh`, `nc`
- * and `sleep`, as busybox does.
+ * Returns a pod client that creates `namespace` at the start and deletes it at cleanup. The image must contain `sh`,
+ * `nc` and `sleep`, as busybox does.
  */
 export function podClient(access: ClusterAccess, namespace: string, image: string): PodClient {
   const withClient = async <T>(work: (client: HttpClient) => Promise<T>): Promise<T> => {

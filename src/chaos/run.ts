@@ -28,7 +28,9 @@ export interface ChaosOptions extends PlanOptions {
   readonly operationsPerSecond: number;
   /** The longest allowed time without an acknowledged write. Without it, availability is measured but not checked. */
   readonly maxGapMs?: number;
-  /** The longest time for which a watch may lack an acknowledged write. Without it, that is not checked. */
+  /**
+   * The longest time that a watch may take to deliver an acknowledged write. If absent, watch delays are not checked.
+   */
   readonly maxStaleMs?: number;
   /** Fault kinds that the caller left out because the target cannot inject them. They are listed in the report. */
   readonly unavailable?: readonly SkippedFault[];
@@ -54,7 +56,7 @@ export interface ChaosResult {
   readonly unreachable?: readonly Unreachable[];
   readonly elections: number;
   readonly notRun?: readonly SkippedFault[];
-  /** The version and the machine that ran the clients. */
+  /** The Trimast version and the machine that ran the clients. */
   readonly environment?: string;
   /** Problems that do not affect the verdict. */
   readonly warnings?: readonly string[];

@@ -141,14 +141,14 @@ export interface ChaosTarget {
 export interface Link {
   readonly from: string;
   readonly to: string;
-  /** The share of the packets that is dropped. Default: 100. */
+  /** The percentage of packets that are dropped. Default: 100. */
   readonly lossPercent?: number;
   /** Only IP packets larger than this are dropped, without an ICMP message. */
   readonly mtuBytes?: number;
 }
 
 export interface LinkShape {
-  /** No packet arrives or leaves, not even those of clients. */
+  /** If true, no packet arrives or leaves, not even those of clients. */
   readonly disconnected?: boolean;
   /** Added to every packet that the master sends. */
   readonly delayMs?: number;

@@ -125,7 +125,7 @@ export class Workload {
     return undefined;
   }
 
-  /** Reads the key once more, then retries its deletion until the outcome is known. */
+  /** Reads the key once more, then retries its deletion until that succeeds or the workload stops. */
   async #retire(client: string, store: RegisterStore, { name }: Key): Promise<void> {
     const { history } = this.#options;
     await history.perform(store, client, name, { type: 'read' });

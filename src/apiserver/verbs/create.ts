@@ -183,8 +183,8 @@ export async function insert(
         success.push(...writes);
       }
       const result = await withStoreErrors(() =>
-        // The write is not cancelled when its client disconnects. That lets it share a log entry with the other writes
-        // of this event loop turn.
+        // Passes no abort signal, so the write is not cancelled when its client disconnects. That lets it share a log
+        // entry with the other writes of this event loop turn.
         timedTransact(
           core.store,
           'create',

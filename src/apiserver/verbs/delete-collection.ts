@@ -30,7 +30,8 @@ export async function deleteCollection(
       try {
         await deleteAuthorized(core, context, definition, namespace, name, { ...options, preconditions });
       } catch (error) {
-        // Ignores the error if the listed object was already deleted or replaced.
+        // Ignores the error if the listed object was already deleted, or was replaced and the caller set no
+        // preconditions.
         if (!isReason(error, 'NotFound') && !(isReason(error, 'Conflict') && !options.preconditions))
           throw listed.items.length > 1 && !options.dryRun ? asPartialFailure(error) : error;
       }

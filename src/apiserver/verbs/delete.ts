@@ -31,8 +31,9 @@ export async function deleteObject(
 }
 
 /**
- * Deletes without authorizing, for operations that were authorized separately, such as deletecollection. `amend`
- * modifies the object if it is only marked for deletion instead of removed.
+ * Deletes without authorizing, for operations that were authorized separately, such as deletecollection. The object is
+ * left alone if `select` returns false. `amend` modifies the object if it is only marked for deletion instead of
+ * removed.
  */
 export function deleteAuthorized(
   core: ApiCore,

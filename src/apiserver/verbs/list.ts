@@ -111,7 +111,7 @@ async function page(
 ): Promise<ListedObjects> {
   const { matches } = filter;
   const { key: prefix, end } = collectionRange(definition, namespace);
-  // The next key after `after` in byte order is `after` with a zero byte.
+  // The first key that sorts after `after` is `after` followed by a zero byte.
   const start = after === undefined ? prefix : `${prefix}${after}\0`;
   // With a selector, the number of keys that fill a page is unknown, so the store cannot apply the limit.
   const result = core.store.range({ key: start, end, revision, limit: matches ? 0 : limit, uncounted });

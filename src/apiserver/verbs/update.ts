@@ -50,7 +50,7 @@ export async function updateObject(
   try {
     return await replaceObject(core, context, target, definition, options, wanted);
   } catch (error) {
-    // An update creates the object only if it has no resourceVersion.
+    // Creates the missing object only if its kind allows that and the request has no resourceVersion.
     if (!creates || !unversioned || !isReason(error, 'NotFound')) throw error;
     const { name, ...collection } = target;
     const again = decode({});
@@ -86,7 +86,7 @@ export interface Management {
   readonly through?: string | undefined;
   /** True for an apply, whose `derive` has already set the managed fields. */
   readonly applied?: boolean | undefined;
-  /** True for any other kind of patch. */
+  /** True for a patch other than an apply. */
   readonly patched?: boolean | undefined;
   /** The client's view of the object, such as a Scale. Admission sees this view too. */
   readonly view?: ObjectView | undefined;

@@ -29,7 +29,7 @@ export interface WatchRequest extends SelectorOptions {
   readonly bookmarkIntervalMs?: number | undefined;
   /** Receives a function that queues a bookmark at once. Only for consumers in this process. */
   readonly offerBookmarks?: ((sendBookmark: () => void) => void) | undefined;
-  /** The consumer is an in-process informer, which may fall behind but never stalls. */
+  /** Whether the consumer is an in-process informer, which may fall behind but never stalls. */
   readonly isInformer?: boolean | undefined;
   /**
    * When this signal aborts, the watch ends after the initial and the queued events. It sends no ERROR: client-go
@@ -51,8 +51,8 @@ export type WatchRecord =
   | { readonly type: 'ERROR'; readonly error: ApiError };
 
 /**
- * Yields batches in order. It ends after an ERROR, at the timeout, when the context's signal aborts, or when the
- * consumer is too slow.
+ * Yields batches in order. It ends after an ERROR, at the timeout, when the context's signal or `until` aborts, when a
+ * custom kind's definition changes, or when the consumer is too slow.
  */
 export interface WatchStream extends AsyncIterable<readonly WatchRecord[]> {
   readonly definition: ResourceDefinition;
@@ -86,7 +86,7 @@ export const maxQueuedEvents = 10_000;
  */
 const maxInformerEvents = Math.max(maxQueuedEvents, getHeapStatistics().heap_size_limit / 8_192);
 
-/** The longest that a timer can run: 24 days. */
+/** The longest that a timer can run: almost 25 days. */
 const maxTimerMs = 2 ** 31 - 1;
 /** A watch without timeoutSeconds still ends eventually, so that watchers rebalance across replicas. */
 export const defaultWatchSeconds = 1_800;

@@ -1,6 +1,6 @@
 /**
- * Merges what a user gives with the S3 settings that the cluster has, field by field: endpoint, region, CA and keys.
- * A field that is not given keeps its value, so new keys never reset the endpoint to Amazon's or drop a private CA.
+ * Merges the S3 settings that a user passes with those stored in the cluster, field by field: endpoint, region, CA and
+ * keys. An omitted field keeps its value, so new keys never reset the endpoint to Amazon's or drop a private CA.
  */
 import { resolveS3Settings, type S3Options, type S3Settings, statedS3Options } from './credentials.ts';
 

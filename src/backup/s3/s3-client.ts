@@ -1,7 +1,7 @@
 /**
- * The S3 requests that backups need. They are path-style, which every S3-compatible service supports. Idempotent
- * requests are retried a few times. A request body is at most one part and is held in memory. Requests have an idle
- * timeout, but no overall timeout.
+ * The S3 requests that backups need. They are path-style, which every S3-compatible service supports. Requests are
+ * retried a few times after transient failures. A request body is at most one part and is held in memory. Requests have
+ * an idle timeout, but no overall timeout.
  */
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';

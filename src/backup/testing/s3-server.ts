@@ -12,12 +12,12 @@ export class TestS3Server {
   /** The number of upcoming requests that fail with 503. */
   failures = 0;
   /**
-   * The number of upload completions that get a transient error with status 200, and (next field) that lose their
-   * response.
+   * `failedCompletions` counts the upcoming upload completions that get a transient error with status 200, and
+   * `lostCompletions` those whose response is lost.
    */
   failedCompletions = 0;
   lostCompletions = 0;
-  /** The number of downloads that are cut off halfway. */
+  /** The number of upcoming downloads that are cut off halfway. */
   brokenReads = 0;
   requests = 0;
   pageSize = 1000;

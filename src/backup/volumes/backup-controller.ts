@@ -62,8 +62,8 @@ export async function runBackupController(context: VolumeBackupContext): Promise
   });
 
   /**
-   * The revisions of this controller's latest writes. Reconciling on caches that are older would start a finished job
-   * again.
+   * The revisions of this controller's latest writes. Reconciling from caches that lack these writes would start a
+   * finished job again.
    */
   const writtenRevisions = { policies: 0, backups: 0 };
   const written = (kind: keyof typeof own, { metadata }: TypedObject) => {

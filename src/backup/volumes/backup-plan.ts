@@ -44,7 +44,7 @@ export interface Start {
 }
 
 export interface BackupPlan {
-  /** The claims that need a VolumeBackup, and (next field) the VolumeBackups that are no longer needed. */
+  /** The claims that need a VolumeBackup. `remove` holds the VolumeBackups that are no longer needed. */
   readonly create: PersistentVolumeClaim[];
   readonly remove: VolumeBackup[];
   readonly staleAt: { readonly backup: VolumeBackup; readonly at: string }[];

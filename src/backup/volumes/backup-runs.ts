@@ -80,7 +80,7 @@ export async function runBackup(
       ...{ phase: 'Succeeded', consistency: null, ...result, lastSuccessAt: startedAt, problem: null, failures: null },
       repository: policy?.status?.repository,
       successTerm: policy?.status?.term ?? null,
-      // Clears the trial restore results, which apply to another repository.
+      // Clears the trial restore results if the previous backup is not in the current repository.
       ...(policy && !isInRepository(backup, policy) && { verifiedAt: null, verifyProblem: null }),
     }),
     ({ message }: Error) => ({ phase: 'Failed', problem: message, failures: (backup.status?.failures ?? 0) + 1 }),

@@ -82,7 +82,9 @@ export interface Catalog {
   readonly backups: StoredVolume[];
   /** Data with a failure record, newest first. */
   readonly failed: (StoredVolume & { readonly failureId: string })[];
-  /** Data without any record: its attempt is running or was interrupted, or its record is lost. */
+  /**
+   * Data without a matching record: its attempt is running or was interrupted, its record is lost, or it was rewritten.
+   */
   readonly unrecorded: (StoredVolume & { readonly attempt: string; readonly tree: string })[];
   /** Newest first. */
   readonly orphans: Orphan[];

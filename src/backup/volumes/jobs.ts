@@ -63,7 +63,7 @@ export interface JobRequests {
 }
 
 export interface JobResults {
-  /** `snapshotShortage`: why a snapshot of the volume would not fit once it is full. */
+  /** `snapshotShortage` says why a snapshot would not fit once the volume is full. */
   inspect: { readonly exists: boolean; readonly roomBytes: number; readonly snapshotShortage?: string | undefined };
   seal: { readonly isInUse: boolean };
   unseal: object;

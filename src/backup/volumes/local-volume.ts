@@ -34,7 +34,7 @@ export function canHoldVolumes(node: Node | undefined): node is Node {
   return node !== undefined && isAnswering(node) && node.metadata?.labels?.[nodeLabel] !== undefined;
 }
 
-/** Returns the unfinished pods that use the claim. */
+/** Returns the pods that use the claim, except those in the phase Succeeded or Failed. */
 export function podsUsing({ metadata }: PersistentVolumeClaim, pods: readonly Pod[]): Pod[] {
   return pods.filter(
     (pod) =>

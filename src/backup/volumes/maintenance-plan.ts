@@ -127,7 +127,7 @@ function chooseNode(status: PolicyStatus, nodes: readonly Node[], holders: Reado
     ready.filter(({ labels }) => labels?.[masterLabel] !== undefined),
   ];
   const names = ([withVolumes, masters].find(({ length }) => length > 0) ?? ready).map(({ name }) => name!).sort();
-  // After a failure or an outdated agent, the next node tries.
+  // Rotates to the next node after each failure, and after each report from an outdated agent.
   return names[((status.failures ?? 0) + (status.outdatedAnswers ?? 0)) % names.length];
 }
 

@@ -89,7 +89,9 @@ function readsOnly(owner: string | undefined): string {
   );
 }
 
-/** Whether the claim's last backup is in the repository that the policy names. */
+/**
+ * Whether the claim's last successful backup is in the repository that the policy names, and is not known to be lost.
+ */
 export function isInRepository({ status }: VolumeBackup, policy: VolumeBackupPolicy): boolean {
   const { to = policy.spec.to, repository, firstRepository, lostSnapshots } = policy.status ?? {};
   if (status?.lastSuccessAt === undefined || to !== policy.spec.to) return false;

@@ -8,7 +8,7 @@ export interface ClusterVolumes {
   readonly volumes: readonly PersistentVolume[];
   readonly nodes: readonly Node[];
   readonly pods: readonly Pod[];
-  /** If absent, placement considers only the nodes' readiness, taints and volume counts. */
+  /** If absent, placement considers only the nodes' readiness, cordons, taints and volume counts. */
   readonly fit?: Fit | undefined;
 }
 
@@ -27,7 +27,7 @@ export interface Fit {
   reserve(volumes: readonly WantedVolume[], node: string): void;
 }
 
-/** The {@link Fit} refused the chosen node, or every candidate node. */
+/** Thrown if the {@link Fit} refuses the chosen node, or every candidate node. */
 export class NoFitError extends Error {}
 
 const maxNamedRefusals = 5;
@@ -83,7 +83,11 @@ export interface MoveGroup {
   readonly to: string;
 }
 
-/** Claims that share a pod form one group. @throws Error if a pod would get volumes on two nodes, NoFitError */
+/**
+ * Plans the moves. Claims that share a pod form one group.
+ *
+ * @throws Error if a claim has no local volume, no target exists, or a pod would get volumes on two nodes; NoFitError
+ */
 export function planMoves(cluster: ClusterVolumes, wanted: readonly string[], to: string | undefined): MoveGroup[] {
   const volumes = localVolumes(cluster);
   const unknown = wanted.find((key) => !volumes.has(key));

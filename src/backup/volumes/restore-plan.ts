@@ -64,8 +64,7 @@ export function planRestores(
   const notes: string[] = [];
   const chosen = [...keys].sort().flatMap((key) => {
     const all = withId(series.get(key) ?? [], snapshot);
-    // Without a namespace the user has not named the claims, and a name may have passed to another tenant, so the UID
-    // must match.
+    // Without a namespace, the claim's UID must match the backup's, because another tenant may have reused the name.
     const backup = namespace === undefined ? all.find(({ uid }) => uid === claims.get(key)?.metadata?.uid) : all[0];
     const isOpen = namespace !== undefined && snapshot === '';
     const newestOfEach = [...Map.groupBy(isOpen ? all : [], ({ uid }) => uid).values()].map(([newest]) => newest!);

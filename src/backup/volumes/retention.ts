@@ -89,7 +89,8 @@ export function planExpiry(catalog: Catalog, { cluster, keep, spared }: ExpiryRu
     const laterThan = (one: Dated) => complete.filter(({ takenMs }) => takenMs > one.takenMs);
     return [
       ...complete.filter((one) => !kept.has(one)),
-      // Data that may be incomplete expires only if later complete backups would expire it even if it were complete.
+      // Data that may be incomplete expires only if the later complete backups would also displace a complete backup of
+      // its date.
       ...doubtful.filter((one) => one !== newestWhole && expiresAfter(laterThan(one), one, keep)),
     ];
   });

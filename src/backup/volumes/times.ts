@@ -9,7 +9,7 @@ const lastRetryMs = hourMs;
 
 export const retryMs = (failures = 1): number => backoffMs(failures - 1, firstRetryMs, lastRetryMs);
 
-/** Zero for a time that is missing, or that was recorded under a clock that ran ahead. */
+/** Parses a time into Unix milliseconds. Returns 0 if it is missing, or was recorded under a clock that ran ahead. */
 export function pastMs(time: string | undefined, nowMs: number): number {
   const ms = Date.parse(time ?? '') || 0;
   return isFromFuture(ms, nowMs) ? 0 : ms;

@@ -23,7 +23,10 @@ export interface TransferFacts {
   readonly node: (name: string) => Node | undefined;
 }
 
-/** Returns why the transfer cannot start or must be undone. Every step before the Rebinding phase checks this. */
+/**
+ * Returns why the transfer cannot start or must be undone, or undefined. The first step and the phases Stopping and
+ * Copying check this.
+ */
 export function obstacleOf(facts: TransferFacts): string | undefined {
   const { transfer, claim, volume, storageClass } = facts;
   const { spec, status = {} } = transfer;

@@ -30,7 +30,7 @@ export class ApiSession {
 
   /** `access` defaults to the cluster's kubeconfig. */
   constructor(options: ApiOptions, access: ClusterAccess = loadKubeconfig(reachCluster(options).kubeconfig)) {
-    // Rejects an invalid namespace. An empty one, such as from an unset shell variable, would select all namespaces.
+    // Rejects "", "." and "..". An empty namespace, such as from an unset shell variable, would select all namespaces.
     if (options.namespace !== undefined && !isPathName(options.namespace))
       throw usageError(`--namespace: "${options.namespace}" is not a namespace`);
     this.client = new HttpClient(access);
