@@ -142,7 +142,7 @@ describe('schedule', () => {
     expect(next('0 3 * * *', '2026-01-01T03:00:00Z', '2026-01-05T12:00:00Z')).toBe('2026-01-02T03:00:00.000Z');
   });
 
-  test('names, descriptors and compound intervals are accepted; 7 is Sunday', () => {
+  test('accepts weekday names, @daily, 1h30m and 7 for Sunday, but rejects a time zone', () => {
     const same = { '@daily': '0 0 * * *', '0 3 * * MON': '0 3 * * 1', '0 3 * * 6-7': '0 3 * * 0,6', '1h30m': '90m' };
     for (const [text, plain] of Object.entries(same)) expect(parseSchedule(text)).toEqual(parseSchedule(plain));
     expect(() => parseSchedule('TZ=Europe/Berlin 0 3 * * *')).toThrow('in UTC');

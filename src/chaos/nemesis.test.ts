@@ -41,7 +41,7 @@ function nemesis(
   return new Nemesis({ target, plan, durationMs: 60_000, nowMs, signal, leader: async () => 'm2' });
 }
 
-test("starts no further fault after the run's end when the plan is behind schedule", async () => {
+test("stops repeating a fault kind after the run's end when the plan is behind schedule", async () => {
   const { target, done } = fakeTarget();
   let nowMs = 50_000;
   const run = nemesis(target, () => (nowMs += 2_000));
@@ -58,7 +58,7 @@ test("runs each fault kind that has not run yet once, even after the run's end",
   expect(run.faults.map(({ kind }) => kind).sort()).toEqual(['kill', 'partition', 'pause']);
 });
 
-test('heals everything and reports the failure after a step fails', async () => {
+test('after a step fails, reports the failure, resets the blocked links and starts every master', async () => {
   const { target, done } = fakeTarget('kill');
   const controller = new AbortController();
   const run = nemesis(target, () => 10_000, controller.signal);

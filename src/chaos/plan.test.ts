@@ -9,7 +9,7 @@ test('the same seed gives the same faults, and another seed gives different ones
   expect(planFaults({ ...options, seed: 6 })).not.toEqual(planFaults(options));
 });
 
-test('faults are ordered, occur at about the requested rate, start after a quiet period and heal before the end', () => {
+test('faults are ordered, occur at about the requested rate, start after a quiet period and are planned to end in time', () => {
   const planned = planFaults(options);
   expect(planned.length).toBeGreaterThan(14);
   expect(planned.length).toBeLessThan(27);

@@ -63,7 +63,7 @@ test.each([0, 5_000, 9_500])(
   },
 );
 
-test('a short fault does not hide a cluster that cannot fail over', async () => {
+test('a cluster that cannot fail over fails the check, even if the fault was planned to be short', async () => {
   const { result, check } = await run((_, killed) => killed > 0, { faults: ['kill'] });
   expect(check).toMatchObject({ ok: false, findings: [expect.stringContaining('kill m1')] });
   expect(renderHtml(result)).toContain('m1 does not respond');

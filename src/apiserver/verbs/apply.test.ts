@@ -76,7 +76,7 @@ function deployment(spec: object = {}, template: object = {}): KubernetesObject 
 }
 
 describe('field ownership of writes other than apply', () => {
-  test('the creator owns the fields that it wrote and the defaults, but not those that the server adds', async () => {
+  test('the creator of a Pod owns the fields that it wrote and their defaults, but not other fields that the server adds', async () => {
     const object = await create(pods, pod('p'), { userAgent: 'kubectl/v1.35.0 (linux/amd64)' });
     expect(object.metadata?.managedFields).toEqual([
       {
@@ -110,7 +110,7 @@ describe('field ownership of writes other than apply', () => {
     ]);
   });
 
-  test('records the fields of a Deployment that kubectl creates', async () => {
+  test('records the creator of a Deployment as the owner of its fields and their defaults', async () => {
     const object = await create(deployments, deployment(), { fieldManager: 'kubectl-create' });
     expect(owners(object)).toEqual({
       'kubectl-create Update': {
@@ -407,7 +407,7 @@ describe('apply', () => {
     });
   });
 
-  test('unowned replicas stay unowned after a scale patch, and conflict with an applied Scale', async () => {
+  test('unowned replicas stay unowned after a scale patch, and applying another count to the Scale needs force', async () => {
     await apply(deployments, deployment(), 'one');
     const at = target(deployments, 'd', 'scale');
     await api.patchScale(context, at, { type: 'merge', patch: { spec: { replicas: 4 } } }, { fieldManager: 'two' });
@@ -534,7 +534,7 @@ describe('apply', () => {
   });
 });
 
-test('any configuration or managedFields input yields an object or an error with a reason', async () => {
+test('an apply, merge patch or update with random field values succeeds or fails with a 4xx error', async () => {
   await apply(deployments, deployment({ replicas: 1 }), 'one');
   const paths = ['metadata', 'metadata.labels', 'metadata.managedFields', 'spec', 'spec.replicas', 'spec.template'];
   const deep = ['spec.template.spec.containers', 'spec.template.spec.containers.0', 'spec.strategy', 'status', 'kind'];

@@ -42,7 +42,7 @@ it('creates the same objects as separate creates, in one log entry', async () =>
   expect(items).toEqual([...made, single].sort(byName));
 });
 
-it('splits a large request, so that other work can run in between', async () => {
+it('splits 500 copies over several log entries', async () => {
   const { client, proposer } = await createTestApi();
   const entries = proposer.log.length;
   expect(values(await client.createCopies(resources.pods, template, 500))).toHaveLength(500);
@@ -83,7 +83,7 @@ it('enforces the quota for each pod', async () => {
   expect(failures(results)).toEqual([refusal, refusal]);
 });
 
-it('reports a failure for each copy', async () => {
+it("reports a failure for each copy if the template is invalid or the leader's term is over", async () => {
   const { api, client, proposer } = await createTestApi();
   const wrong = { ...template, spec: { containers: [] } };
   expect(failures(await client.createCopies(resources.pods, wrong, 2))).toHaveLength(2);

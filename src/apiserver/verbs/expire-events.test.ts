@@ -26,7 +26,7 @@ it('removes unchanged Events, keeps one that happened again, and ignores one tha
   expect(await names()).toEqual(['repeated', 'unnamed']);
 });
 
-it('needs the permission to delete all Events', async () => {
+it('rejects a user who is not authorized, and keeps the Event', async () => {
   const authorizer = { authorize: ({ user }: Attributes) => ({ allowed: user.name !== 'eve', reason: '' }) };
   const { api, create, names } = await start({ authorizer });
   const eve = createLocalClient(api, { user: { name: 'eve', groups: [] } });

@@ -30,7 +30,7 @@ async function take(stream: WatchStream, count: number): Promise<string[]> {
   return seen;
 }
 
-test('sends a bookmark every minute, with the revision up to which all events were delivered', async () => {
+test('sends a bookmark after a minute, with the revision up to which all events were delivered', async () => {
   const clock = new ManualClock(1_700_000_000_000);
   const { api, client, store } = await createTestApi({ clock });
   const request = { resourceVersion: String(store.revision), allowWatchBookmarks: true };
@@ -121,7 +121,7 @@ function waiting({ live }: WatchStream): (readonly WatchRecord[])[] {
   return batches;
 }
 
-test('watchers of one name share a batch, and watchers with further selectors get only their matches', async () => {
+test('watchers of one name share a batch, and get nothing if another of their selectors does not match', async () => {
   const { api, client, store } = await createTestApi();
   const context = { user: admin };
   const resourceVersion = String(store.revision);

@@ -18,7 +18,7 @@ const podWith = (state: object | undefined, spec: object = {}) =>
 const running = { running: {} };
 
 test.each([{ waiting: {} }, { terminated: {} }, undefined])(
-  'only a live backup fails for a container in %j',
+  "a live backup fails, and a default backup skips the hook, if the hook's container has state %j",
   (state) => {
     for (const claim of [live, dumped])
       expect(() => backupInputOf(claim, [podWith(running), podWith(state)])).toThrow('container "main" is not running');

@@ -78,7 +78,7 @@ test('the backup of a claim without its volume becomes stale twelve hours after 
   expect(healthOf({ policy, backups }, nowMs - 7_200_000)?.problems).toEqual([]);
 });
 
-test('maintenance follows backups and runs alone; only a changed policy may create the repository', () => {
+test('maintenance follows backups and never overlaps a backup or restore; only a changed policy may create the repository', () => {
   const fresh = [succeeded('a', 0.5)];
   expect(plan(fresh).maintain).toEqual({ node: 'n1', mayCreate: false, expire: true, prune: false });
   expect(plan(fresh, { running: new Map([['shop/c', 'n2']]) }).maintain).toBeUndefined();
@@ -238,7 +238,7 @@ test("a maintenance order expects each claim's newest backup, if the current own
   expect(maintenanceOrder(owned, expiring, backups, 'c#2').expected).toEqual([]);
 });
 
-test('a backup that vanished together with its record stays expected until "enable" is run again', () => {
+test('a backup that vanished together with its record stays expected until spec.requestedAt changes', () => {
   const { policy: damaged } = afterReport({ damage: 'gone', lostSnapshots: ['a'], missingSnapshots: ['a'] });
   const expected = (of: typeof policy) => maintenanceOrder(of, expiring, [], 'c#1').expected;
   const changed = { ...damaged, metadata: { generation: damaged.metadata!.generation! + 1 } };

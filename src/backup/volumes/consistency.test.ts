@@ -6,7 +6,7 @@ const optionsOf = (values: Record<string, string>) => {
   return sourceOptionsOf({ metadata: { annotations: Object.fromEntries(annotations) } });
 };
 
-test('sourceOptionsOf limits the pause to 5 s unless the claim says otherwise', () => {
+test("sourceOptionsOf reads the claim's annotations, and limits the pause to 5 s by default", () => {
   expect(optionsOf({})).toEqual({ maxPauseMs: 5_000 });
   const live = { consistency: 'live', 'live-directory': 'dump', 'max-pause': '2m' };
   expect(optionsOf(live)).toEqual({ consistency: 'live', directory: 'dump', maxPauseMs: 120_000 });

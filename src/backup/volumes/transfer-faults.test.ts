@@ -88,7 +88,7 @@ describe('a move', () => {
     expect(ends).toEqual(['Failed', 'Succeeded']);
   });
 
-  test('keeps the only copy when a state restore resets the transfer to any earlier phase', async () => {
+  test('keeps the only copy when a state restore resets the finished transfer to any earlier state', async () => {
     const first = create();
     const states = [];
     for (; !first.isFinal; await first.pass()) states.push(structuredClone(first.api));

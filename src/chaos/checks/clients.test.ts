@@ -18,7 +18,7 @@ test.each<[string, string, FaultRecord, number, number, boolean]>([
   ['is ended, but not moved by the load balancer', 'lb', fault('partition'), 14_000, 40_000, false],
   ['is moved by the load balancer', 'lb', fault('partition'), 14_000, 15_000, true],
   ['waits while there is no quorum', 'lb', fault('kill-all', true), 14_000, 41_000, true],
-])('a watch that %s', (_, via, injected, streamEndMs, arrivalMs, ok) => {
+])('checkFreshness judges a watch that %s', (_, via, injected, streamEndMs, arrivalMs, ok) => {
   const streams = [
     { startMs: 0, endMs: streamEndMs },
     { startMs: Math.max(streamEndMs, arrivalMs), endMs: 60_000 },
@@ -35,7 +35,7 @@ test.each<[string, FaultRecord[], number[], boolean]>([
   ['while there is no quorum', [fault('kill-all', true)], [39_000], true],
   ["briefly after the user's own faults", [], [1_000, 4_000, 30_000], true],
   ["for long after the user's own fault", [], [1_000, 4_000, 7_000], false],
-])('connections from a pod that fail %s', (_, faults, failedAtMs, ok) => {
+])('checkPodClient judges connections that fail %s', (_, faults, failedAtMs, ok) => {
   const connections = failedAtMs.map((startMs) => ({ startMs, ok: false }));
   expect(checkPodClient(connections, faults).ok).toBe(ok);
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { chooseAddons } from './defaults.ts';
 
-it('init enables ingress unless the user opts out, its ports are in use, or it restores a cluster', () => {
+it('init enables ingress unless the user opts out, an ingress port is in use, or a cluster is restored; an unknown add-on is rejected', () => {
   expect(chooseAddons(undefined, false, [])).toEqual({ names: ['ingress', 'helm'] });
   expect(chooseAddons(undefined, false, [443])).toEqual({
     names: ['helm'],
