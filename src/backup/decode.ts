@@ -66,9 +66,9 @@ async function* readChunks(
     const head = await input.read(8, `chunk ${chunks}`);
     const [rawLength, checksum] = [head.readUInt32LE(0), head.readUInt32LE(4)];
     if (storedLength > maxChunkBytes || rawLength > maxChunkBytes)
-      throw damaged(`chunk ${chunks} has an impossible length`);
+      throw damaged(`chunk ${chunks} has an invalid length`);
     const stored = await input.read(storedLength, `chunk ${chunks}`);
-    if (crc32(stored) !== checksum) throw damaged(`chunk ${chunks} fails its checksum`);
+    if (crc32(stored) !== checksum) throw damaged(`chunk ${chunks} does not match its checksum`);
     const raw = await decompressors[compression](stored, { maxOutputLength: maxChunkBytes }).catch((cause: Error) => {
       throw damaged(`chunk ${chunks} cannot be decompressed: ${cause.message}`);
     });
@@ -82,7 +82,7 @@ async function* readChunks(
   const trailer = (await readHead(input, name, 'trailer')) as Trailer;
   if (trailer.chunks !== chunks || trailer.rawBytes !== rawBytes || trailer.storedBytes !== storedBytes)
     throw damaged(
-      `read ${chunks} chunks with ${rawBytes} bytes (${storedBytes} stored), but the trailer says ${trailer.chunks} with ${trailer.rawBytes} (${trailer.storedBytes} stored)`,
+      `the backup has ${chunks} chunks with ${rawBytes} bytes (${storedBytes} stored), but its trailer lists ${trailer.chunks} chunks with ${trailer.rawBytes} bytes (${trailer.storedBytes} stored)`,
     );
   if (hash.digest('hex') !== trailer.sha256) throw damaged('the SHA-256 over all chunks does not match the trailer');
   if (!(await input.atEnd())) throw damaged('there is extra data after the trailer');
@@ -92,10 +92,10 @@ async function* readChunks(
 async function readHead(input: ByteReader, name: string, what: 'manifest' | 'trailer'): Promise<unknown> {
   const lengths = await input.read(8, `its ${what}`);
   const length = lengths.readUInt32LE(0);
-  if (length > maxHeadBytes) throw new BackupError('damaged', `${name}: its ${what} has an impossible length`);
+  if (length > maxHeadBytes) throw new BackupError('damaged', `${name}: its ${what} has an invalid length`);
   const json = await input.read(length, `its ${what}`);
   if (crc32(json) !== lengths.readUInt32LE(4))
-    throw new BackupError('damaged', `${name}: its ${what} fails its checksum`);
+    throw new BackupError('damaged', `${name}: its ${what} does not match its checksum`);
   return JSON.parse(json.toString('utf8'));
 }
 

@@ -14,10 +14,13 @@ export function newestFirst(stored: readonly StoredBackup[], place: string, clus
   if (clusterId === undefined && ids.length > 1)
     throw new BackupError(
       'invalid',
-      `${place} has backups of the clusters ${ids.join(', ')}: give the keys of one with --keys, or name one backup`,
+      `${place} has backups of several clusters (${ids.join(', ')}): pass one cluster's keys with --keys, or specify a single backup`,
     );
   if (clusterId !== undefined && ids.length > 0 && !ids.includes(clusterId))
-    throw new BackupError('invalid', `${place} has no backup of cluster ${clusterId}, only of ${ids.join(', ')}`);
+    throw new BackupError(
+      'invalid',
+      `${place} has no backup of cluster ${clusterId}, only backups of ${ids.join(', ')}`,
+    );
   return all
     .filter((backup) => clusterId === undefined || backup.clusterId === clusterId)
     .sort((a, b) => b.revision - a.revision || b.takenAt.localeCompare(a.takenAt))

@@ -27,7 +27,7 @@ export function scheduledTarget(
         throw new BackupError(
           'unavailable',
           `a backup would leave less than ${Math.ceil(minFreeBytes / 2 ** 20)} MiB free in ${target.description}: ` +
-            'free disk space, or change backup.to with "trimast config set"',
+            'free up disk space, or change backup.to with "trimast config set"',
         );
       yield piece;
     }

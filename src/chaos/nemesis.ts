@@ -95,7 +95,7 @@ export class Nemesis {
       if (state?.role === 'leader' || state?.role === 'follower') return;
       await new Promise((resolve) => setTimeout(resolve, pollMs));
     }
-    throw new Error(`${master} does not serve ${servingTimeoutMs} ms after it was started`);
+    throw new Error(`${master} is still not serving ${servingTimeoutMs} ms after it was started`);
   }
 
   /** Undoes every possible fault after a step has failed, as far as it can. */

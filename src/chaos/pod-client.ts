@@ -68,7 +68,7 @@ export function podClient(access: ClusterAccess, namespace: string, image: strin
         });
       } catch (cause) {
         await cleanUp().catch(() => undefined);
-        const advice = `It needs a worker that runs containers, and sh and nc in the image ${image}`;
+        const advice = `The pod needs a node that runs containers, and the image ${image} must contain sh, nc and sleep`;
         throw new Error(
           `the API client pod did not start or could not connect: ${(cause as Error).message}. ${advice}`,
           { cause },

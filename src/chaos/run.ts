@@ -142,7 +142,7 @@ async function judgePod(pod: PodClient, sinceMs: number, faults: readonly FaultR
   try {
     return checkPodClient(await pod.connections(sinceMs), faults);
   } catch (error) {
-    return { ...checkPodClient([], faults), findings: [`its log could not be read: ${String(error)}`] };
+    return { ...checkPodClient([], faults), findings: [`the pod's log could not be read: ${String(error)}`] };
   }
 }
 

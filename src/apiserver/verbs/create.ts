@@ -229,7 +229,7 @@ function race(definition: ResourceDefinition, name: string): ApiError {
   return conflict(
     definition,
     name,
-    'concurrent requests are using the quota or addresses that it needs; please try again',
+    'concurrent requests kept changing the quota usage or the allocated addresses and ports; please try again',
   );
 }
 

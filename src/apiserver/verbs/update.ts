@@ -190,7 +190,7 @@ function prepareOf(definition: ResourceDefinition, subresource: string | undefin
     default: {
       const own = definition.strategy.subresources?.[subresource];
       if (own) return own.prepareForUpdate.bind(own);
-      throw new ApiError('MethodNotAllowed', `${definition.resource}/${subresource} cannot be written this way`);
+      throw new ApiError('MethodNotAllowed', `${definition.resource}/${subresource} does not support update or patch`);
     }
   }
 }

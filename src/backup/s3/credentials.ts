@@ -53,7 +53,7 @@ export function resolveS3Settings(options: S3Options, env: NodeJS.ProcessEnv = p
   if (!accessKeyId || !secretAccessKey) {
     throw new BackupError(
       'invalid',
-      'S3 credentials are missing: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a credentials file',
+      'S3 credentials are missing: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment or in a credentials file',
     );
   }
   const { endpoint, region = 'us-east-1', caFile } = statedS3Options(options, env);

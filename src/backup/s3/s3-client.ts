@@ -117,7 +117,7 @@ export class S3Client {
       if (found.length > maxListedObjects)
         throw new BackupError(
           'unavailable',
-          `more than ${maxListedObjects} objects below ${prefix}: use a separate prefix for backups`,
+          `the bucket has more than ${maxListedObjects} objects with the prefix "${prefix}": use a separate prefix for backups`,
         );
     } while (token !== undefined);
     return found;

@@ -30,7 +30,7 @@ export function backupInputOf(
   const [stopped] = stoppedHooksOf(pods);
   if (stopped)
     throw new Error(
-      `a live backup needs its hooks, but pod "${stopped.pod}", container "${stopped.container}" is not running`,
+      `a live backup must run its hooks, but in pod "${stopped.pod}", container "${stopped.container}" is not running`,
     );
   if (source.directory !== undefined && !hooks.some(({ pre }) => pre))
     throw new Error(

@@ -21,7 +21,7 @@ export const sourceAnnotations = {
 export const defaultMaxPauseMs = 5_000;
 /** The status note for a policy without `limitPause`. */
 export const longPauseNote: string =
-  `a backup pauses a volume's writes for longer if ${defaultMaxPauseMs / 1000} s are not enough. ` +
+  `a backup pauses a volume's writes for more than ${defaultMaxPauseMs / 1000} s if its snapshot needs longer.` +
   'To have such a backup fail instead, run "trimast volume backup enable --limit-pause"';
 const maxPauseRangeMs = { least: 1_000, most: 3_600_000 };
 
@@ -52,7 +52,10 @@ export function sourceOptionsOf({ metadata }: PersistentVolumeClaim): SourceOpti
   if (directory !== undefined && consistency !== 'live')
     throw invalid('directory', `needs ${sourceAnnotations.consistency}=live`);
   if (directory !== undefined && !/^\w[\w.-]{0,254}$/.test(directory))
-    throw invalid('directory', 'must name a directory at the top of the volume, such as "dump"');
+    throw invalid(
+      'directory',
+      'must be a top-level directory name of letters, digits, "_", "." and "-", not starting with "." or "-", such as "dump"',
+    );
   return { consistency, maxPauseMs, directory };
 }
 

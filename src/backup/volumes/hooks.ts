@@ -74,7 +74,7 @@ function hookOf({ metadata }: Pod, { name: container, env = [] }: Container): Ho
     new Error(`${variable} of pod "${metadata?.name}", container "${container}" ${why}`);
   const read = (variable: string) => {
     const found = env.findLast(({ name }) => name === variable);
-    if (found?.valueFrom) throw invalid(variable, 'must have a literal value');
+    if (found?.valueFrom) throw invalid(variable, 'must have a literal value, not valueFrom');
     return found?.value?.trim() || undefined;
   };
   const command = (variable: string) => {
@@ -86,7 +86,10 @@ function hookOf({ metadata }: Pod, { name: container, env = [] }: Container): Ho
   const timeout = read(hookVariables.timeout);
   const timeoutMs = timeout === undefined ? defaultTimeoutMs : (parseDurationMs(timeout) ?? 0);
   if (timeoutMs <= 0 || timeoutMs > maxTimeoutMs)
-    throw invalid(hookVariables.timeout, `must be a duration such as 90s, of at most ${maxTimeoutMs / 60_000}m`);
+    throw invalid(
+      hookVariables.timeout,
+      `must be a positive duration of at most ${maxTimeoutMs / 60_000}m, such as 90s`,
+    );
   const [pre, post] = [command(hookVariables.pre), command(hookVariables.post)];
   return { pod: metadata!.name!, podUid: metadata!.uid!, container, pre, post, timeoutMs };
 }

@@ -64,7 +64,9 @@ export function nodeChooser(
     const hasPods = fit?.hasPods(wanted);
     const candidates = loads.filter((one) => one.name !== except && (hasPods || one.isOpen));
     if (candidates.length === 0)
-      throw new Error('no ready node without taints can take the volumes: join one, or name one');
+      throw new Error(
+        'no ready node is available as a target for the volumes: join a node, or specify the target node',
+      );
     const refusals: string[] = [];
     for (const candidate of candidates.sort((a, b) => a.load - b.load)) {
       const refusal = fit?.refusal(wanted, candidate.name);
@@ -112,7 +114,10 @@ export function planMoves(cluster: ClusterVolumes, wanted: readonly string[], to
         .map((claim) => ({ key: keyOf(claim), bytes: volumes.get(keyOf(claim))!.bytes }));
     const target = to ?? elsewhere ?? choose(group.size, nodeOf(first), movingTo(undefined));
     const split = staying.find((claim) => nodeOf(claim) !== target);
-    if (split) throw new Error(`a pod uses both ${keyOf(first)} and ${keyOf(split)}: name both, to move them together`);
+    if (split)
+      throw new Error(
+        `${keyOf(first)} and ${keyOf(split)} must be on the same node because of the pods that use them: specify both claims`,
+      );
     const refusal = cluster.fit?.refusal(movingTo(target), target);
     if (refusal !== undefined) throw new NoFitError(refusal);
     cluster.fit?.reserve(movingTo(target), target);

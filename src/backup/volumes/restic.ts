@@ -94,7 +94,7 @@ export async function runRestic(args: readonly string[], options: ResticOptions)
   const fail = (why: string) => new Error([`restic ${args[0]} ${why}`, errors.join('; ')].filter(Boolean).join(': '));
   if (deadline?.aborted) throw fail(`got no result from ${repository.url} in ${timeoutMs! / 1000} s`);
   if (signal.aborted) throw fail('was canceled');
-  if (code === 127) throw fail('cannot run, install the package "restic"');
+  if (code === 127) throw fail('cannot run; install the package "restic"');
   if (code !== 0 && errors.some((text) => damagedIndex.test(text))) errors.push(indexAdvice);
   if (code !== 0) throw fail(code === null ? 'was killed' : 'failed');
   if (outputBytes > maxOutputBytes) throw fail(`printed more than ${maxOutputBytes} bytes`);
@@ -119,7 +119,7 @@ export async function runLocking(args: readonly string[], options: ResticOptions
 
 const isLocked = (error: unknown) => /already locked/.test((error as Error).message);
 const lockAdvice =
-  'The lock of a machine that died is removed after 30 minutes. If no restic is running anywhere, ' +
+  'A lock left by a crashed machine is removed after 30 minutes. If no restic is running anywhere,' +
   '"restic unlock --remove-all" removes it now';
 
 /** Whether an error's text says that a disk or a bucket is full. */

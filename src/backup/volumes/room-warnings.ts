@@ -46,7 +46,7 @@ export async function runRoomWarnings(context: VolumeBackupContext): Promise<voi
       if (!answer) return;
       if (answer.state !== 'done' || answer.result.snapshotShortage === undefined) continue;
       const advice = `Add a disk to the node, or choose another consistency mode with the annotation ${sourceAnnotations.consistency}`;
-      const message = `Backups will fail once the data outgrows the free space: ${answer.result.snapshotShortage}. ${advice}`;
+      const message = `Backups of the volume while it is in use will fail once the data outgrows the free space: ${answer.result.snapshotShortage}. ${advice}`;
       events.record(claim, 'Warning', 'NoRoomForSnapshot', message);
     }
   }

@@ -45,7 +45,10 @@ const begin: Step = async (context, facts) => {
   const bytes = capacityOf(facts);
   const { roomBytes } = await ask(context, spec.node, { type: 'inspect', volumeId: metadata!.uid! });
   if (roomBytes < bytes)
-    return { phase: 'Failed', message: `node "${spec.node}" has only ${roomBytes} of the ${bytes} bytes needed` };
+    return {
+      phase: 'Failed',
+      message: `node "${spec.node}" has only ${roomBytes} bytes available, but the volume needs ${bytes}`,
+    };
   const old = source && { node: source.node, volumeId: source.volumeId };
   return { phase: 'Stopping', message: 'stopping pods', claimUid: facts.claim!.metadata!.uid, source: old, bytes };
 };

@@ -22,7 +22,8 @@ const lastingFaults: readonly FaultKind[] = ['loss', 'delay', 'link-delay', 'dis
  */
 export function checkPodClient(connections: readonly PodConnection[], faults: readonly FaultRecord[]): CheckResult {
   const name = 'pods reach the API';
-  if (connections.length === 0) return { name, ok: false, detail: 'the pod reported no connection', findings: [] };
+  if (connections.length === 0)
+    return { name, ok: false, detail: "no connection attempts could be read from the pod's log", findings: [] };
   const failedAtMs = connections.filter(({ ok }) => !ok).map(({ startMs }) => startMs);
   const findings: string[] = [];
   let latestMs = 0;
@@ -37,7 +38,7 @@ export function checkPodClient(connections: readonly PodConnection[], faults: re
     findings.push(`a connection failed at ${(atMs / 1000).toFixed(1)} s, ${Math.round(sinceMs)} ms after ${cause}`);
   }
   const latest = failedAtMs.length > 0 ? `, the latest ${Math.round(latestMs)} ms after its fault` : '';
-  const detail = `${failedAtMs.length} of ${connections.length} connections failed${latest}; limit ${withdrawalLimitMs} ms, and none in a clean restart`;
+  const detail = `${failedAtMs.length} of ${connections.length} connections failed${latest}; failures are allowed for ${withdrawalLimitMs} ms after a fault, but not in a clean restart`;
   return { name, ok: findings.length === 0, detail, findings: findings.slice(0, maxFindings) };
 }
 

@@ -26,11 +26,13 @@ export function checkAddons(asked: readonly string[]): string[] {
   for (const name of asked) {
     const addon = builtInAddons.find((one) => one.name === name);
     const known = builtInAddons.map((one) => one.name).join(', ');
-    if (!addon) throw usageError(`--addons: there is no add-on "${name}"; choose from ${known}, or none`);
+    if (!addon) throw usageError(`--addons: there is no add-on "${name}"; choose from ${known}, or pass "none" alone`);
     try {
       resolveOptions(addon);
     } catch (error) {
-      throw usageError(`--addons: ${(error as Error).message}. Use "trimast addon enable ${name}" afterwards`);
+      throw usageError(
+        `--addons: ${(error as Error).message}. Omit the add-on here, and enable it afterwards with "trimast addon enable ${name}"`,
+      );
     }
   }
   return [...new Set(asked)];

@@ -27,7 +27,7 @@ export async function reissue(master: MasterConfig, files: PairFiles, { from, to
   if (coversAddress(files, to)) return;
   if (!master.signing)
     throw new CliError(
-      `${files.certFile} is not valid for ${to}, and this master has no CA key ("signing"): replace the certificate, then run this again`,
+      `${files.certFile} is not valid for ${to}, and this master has no CA key to reissue it ("signing" is not configured): replace the certificate, then run this command again`,
     );
   const request = requestLike(new X509Certificate(readFileSync(files.certFile)));
   // A certificate may spell an IPv6 address differently, so a BlockList compares the addresses.

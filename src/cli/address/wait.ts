@@ -23,14 +23,14 @@ export async function waitForMovedMaster(config: MasterConfig, services: Service
     if (!status) throw new Error(questions.failures.get(self.name));
     const known = status.members?.find(({ id }) => id === self.id);
     if (status.leaderId && status.voters?.includes(self.id) && known?.apiAddress === self.apiAddress) return true;
-    throw new Error(status.problem ?? 'the change is not committed yet');
+    throw new Error(status.problem ?? 'the address change is not committed yet');
   };
   await waitFor(
     probe,
     timeoutMs,
     async (reason) =>
-      `${self.name} is not back after ${timeoutMs / 1000} s, and keeps trying: ${reason}. A quorum of the masters must commit the change. ` +
-      `If too many have moved at once, give them their former addresses back, or see "trimast recover". ${await services.lastWords('master')}`,
+      `master ${self.name} has not rejoined the cluster after ${timeoutMs / 1000} s, and keeps trying: ${reason}. A quorum of the masters must commit the change.` +
+      `If too many masters changed address at once, restore their former addresses, or see "trimast recover". ${await services.lastWords('master')}`,
   ).finally(() => questions.close());
 }
 
@@ -51,7 +51,8 @@ export async function waitForMovedNode(
     const body = await transport.send(request).finally(() => transport.close());
     const { status } = JSON.parse(body.toString('utf8')) as Node;
     const ready = status?.conditions?.find(({ type }) => type === 'Ready');
-    if (!status?.addresses?.some((one) => one.address === address)) throw new Error('it has not reported the address');
+    if (!status?.addresses?.some((one) => one.address === address))
+      throw new Error("the node's status does not list the new address");
     if (ready?.status !== 'True') throw new Error(ready?.message);
     return true;
   };
@@ -60,6 +61,6 @@ export async function waitForMovedNode(
     timeoutMs,
     async (reason) =>
       `node ${name} is not Ready at ${address} after ${timeoutMs / 1000} s, and its agent keeps trying: ${reason}. ` +
-      `If the masters have moved too, name one with --master. ${await services.lastWords('agent')}`,
+      `If the masters' addresses have changed too, pass a master's new address with --master. ${await services.lastWords('agent')}`,
   );
 }

@@ -32,7 +32,7 @@ export class ApiSession {
   constructor(options: ApiOptions, access: ClusterAccess = loadKubeconfig(reachCluster(options).kubeconfig)) {
     // Rejects "", "." and "..". An empty namespace, such as from an unset shell variable, would select all namespaces.
     if (options.namespace !== undefined && !isPathName(options.namespace))
-      throw usageError(`--namespace: "${options.namespace}" is not a namespace`);
+      throw usageError(`--namespace: "${options.namespace}" is not a valid namespace name`);
     this.client = new HttpClient(access);
     this.namespace = options.namespace ?? access.namespace;
     this.#namespaceOption = options.namespace;
@@ -48,7 +48,7 @@ export class ApiSession {
    */
   async resource(typed: string): Promise<DiscoveredResource> {
     const found = findResource(await this.resources(), typed);
-    if (!found) throw new CliError(`the server has no resource "${typed}"`, { exitCode: 2 });
+    if (!found) throw new CliError(`the server has no resource type "${typed}"`, { exitCode: 2 });
     return found;
   }
 
@@ -92,7 +92,7 @@ export class ApiSession {
     const resource = findKind(await this.resources(), apiVersion, kind);
     if (!resource)
       throw new CliError(
-        `the server has no kind ${kind} in ${apiVersion}; a custom resource needs its definition first`,
+        `the server has no kind ${kind} in ${apiVersion}; for a custom resource, create its CustomResourceDefinition first`,
       );
     if (!resource.namespaced) return { resource, namespace: undefined, name };
     const option = this.#namespaceOption;
