@@ -68,7 +68,7 @@ async function* readChunks(
     if (storedLength > maxChunkBytes || rawLength > maxChunkBytes)
       throw damaged(`chunk ${chunks} has an invalid length`);
     const stored = await input.read(storedLength, `chunk ${chunks}`);
-    if (crc32(stored) !== checksum) throw damaged(`chunk ${chunks} does not match its checksum`);
+    if (crc32(stored) !== checksum) throw damaged(`chunk ${chunks} fails its checksum`);
     const raw = await decompressors[compression](stored, { maxOutputLength: maxChunkBytes }).catch((cause: Error) => {
       throw damaged(`chunk ${chunks} cannot be decompressed: ${cause.message}`);
     });
@@ -95,7 +95,7 @@ async function readHead(input: ByteReader, name: string, what: 'manifest' | 'tra
   if (length > maxHeadBytes) throw new BackupError('damaged', `${name}: its ${what} has an invalid length`);
   const json = await input.read(length, `its ${what}`);
   if (crc32(json) !== lengths.readUInt32LE(4))
-    throw new BackupError('damaged', `${name}: its ${what} does not match its checksum`);
+    throw new BackupError('damaged', `${name}: its ${what} fails its checksum`);
   return JSON.parse(json.toString('utf8'));
 }
 

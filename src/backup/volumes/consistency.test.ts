@@ -17,8 +17,8 @@ test.each([
   [{ 'max-pause': 'long' }, 'max-pause must be'],
   [{ 'max-pause': '2h' }, 'max-pause must be'],
   [{ 'live-directory': 'dump' }, 'needs backup.trimast.io/consistency=live'],
-  [{ consistency: 'live', 'live-directory': '..' }, 'must name a directory'],
-  [{ consistency: 'live', 'live-directory': 'a/b' }, 'must name a directory'],
+  [{ consistency: 'live', 'live-directory': '..' }, 'must be a top-level directory name'],
+  [{ consistency: 'live', 'live-directory': 'a/b' }, 'must be a top-level directory name'],
 ])('sourceOptionsOf refuses %j', (values, message) => {
   expect(() => optionsOf(values)).toThrow(message);
 });

@@ -21,7 +21,7 @@ export const sourceAnnotations = {
 export const defaultMaxPauseMs = 5_000;
 /** The status note for a policy without `limitPause`. */
 export const longPauseNote: string =
-  `a backup pauses a volume's writes for more than ${defaultMaxPauseMs / 1000} s if its snapshot needs longer.` +
+  `a backup pauses a volume's writes for more than ${defaultMaxPauseMs / 1000} s if its snapshot needs longer. ` +
   'To have such a backup fail instead, run "trimast volume backup enable --limit-pause"';
 const maxPauseRangeMs = { least: 1_000, most: 3_600_000 };
 

@@ -12,13 +12,13 @@ import { hourMs } from './times.ts';
 /** The check is daily, but it waits for running backups and restores. */
 const checkOverdueMs = 72 * hourMs;
 const inheritedNote =
-  'this cluster inherited the repository through a recovery, so earlier backups do not expire.' +
+  'this cluster inherited the repository through a recovery, so earlier backups do not expire. ' +
   'If the original cluster is gone, run "trimast volume backup take-over"';
 const removedNote =
-  'the data of some backups of deleted or skipped claims is gone. If you removed that data, run "restic forget" with' +
+  'the data of some backups of deleted or skipped claims is gone. If you removed that data, run "restic forget" with ' +
   'the record IDs in this list';
 const unrecordedNote =
-  "this cluster's state was restored, and backups that the restored state does not record are not counted." +
+  "this cluster's state was restored, and backups that the restored state does not record are not counted. " +
   '"trimast volume backup list -A" shows what the repository holds';
 const outdatedLeaderNote =
   'until the masters are upgraded, the repository is not checked, and upgraded agents expire no backups';
@@ -97,12 +97,12 @@ function repositoryProblems(policy: VolumeBackupPolicy, backups: readonly Volume
     problem,
     ownershipProblem(policy),
     notFollowed &&
-      `volume backups keep their previous S3 settings, because the state backups' new settings failed: ${notFollowed}.` +
+      `volume backups keep their previous S3 settings, because the state backups' new settings failed: ${notFollowed}. ` +
         'Correct those settings, or run "trimast volume backup enable" with --s3-credentials or --s3-endpoint',
     damage && `its data is damaged, so nothing expires (see "Repair" in the volume backup reference): ${damage}`,
     outdatedNode && `nothing is checked or expired until the agent of node "${outdatedNode}" is upgraded`,
     isOverdue &&
-      `its daily check is overdue (last: ${prunedAt}), and nothing expires. The check waits for backups and restores:` +
+      `its daily check is overdue (last: ${prunedAt}), and nothing expires. The check waits for backups and restores: ` +
         'run "kubectl get volumetransfers", and delete any transfer that is stuck',
   ].filter((text): text is string => Boolean(text));
 }

@@ -18,7 +18,7 @@ export function isHeld({ metadata }: PersistentVolumeClaim): boolean {
 export function holdAdvice(key: string): string {
   const { namespace, name } = parseKey(key);
   return (
-    `backups of claim ${key} are suspended, so that its hook cannot overwrite the restored directory. Load the data, then` +
+    `backups of claim ${key} are suspended, so that its hook cannot overwrite the restored directory. Load the data, then ` +
     `run "kubectl annotate pvc ${name} -n ${namespace} ${skipAnnotation}- ${heldAnnotation}-"`
   );
 }

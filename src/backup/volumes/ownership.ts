@@ -83,7 +83,7 @@ export const saysNotOwner = (problem: string): boolean => problem.includes(notOw
 
 function readsOnly(owner: string | undefined): string {
   return (
-    `${notOwner} and takes no backups, because the repository belongs to` +
+    `${notOwner} and takes no backups, because the repository belongs to ` +
     `${owner ? describeCluster(owner) : 'another cluster'}. If this cluster replaces that one, run ` +
     '"trimast volume backup take-over". Otherwise run "trimast volume backup enable --to OTHER-LOCATION"'
   );

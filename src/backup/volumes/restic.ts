@@ -119,7 +119,7 @@ export async function runLocking(args: readonly string[], options: ResticOptions
 
 const isLocked = (error: unknown) => /already locked/.test((error as Error).message);
 const lockAdvice =
-  'A lock left by a crashed machine is removed after 30 minutes. If no restic is running anywhere,' +
+  'A lock left by a crashed machine is removed after 30 minutes. If no restic is running anywhere, ' +
   '"restic unlock --remove-all" removes it now';
 
 /** Whether an error's text says that a disk or a bucket is full. */

@@ -36,7 +36,7 @@ test('a backup ID of another claim is refused', () => {
 
 test('claims of one pod move together or not at all', () => {
   expect(planMoves(cluster, ['shop/a', 'shop/b'], undefined)).toEqual([{ claims: [claim('a'), claim('b')], to: 'n2' }]);
-  expect(() => planMoves(cluster, ['shop/a'], 'n2')).toThrow('name both');
+  expect(() => planMoves(cluster, ['shop/a'], 'n2')).toThrow('specify both claims');
   const halfMoved = {
     ...cluster,
     volumes: [volume('a', 'n1'), volume('b', 'n3')],

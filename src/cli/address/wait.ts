@@ -29,7 +29,7 @@ export async function waitForMovedMaster(config: MasterConfig, services: Service
     probe,
     timeoutMs,
     async (reason) =>
-      `master ${self.name} has not rejoined the cluster after ${timeoutMs / 1000} s, and keeps trying: ${reason}. A quorum of the masters must commit the change.` +
+      `master ${self.name} has not rejoined the cluster after ${timeoutMs / 1000} s, and keeps trying: ${reason}. A quorum of the masters must commit the change. ` +
       `If too many masters changed address at once, restore their former addresses, or see "trimast recover". ${await services.lastWords('master')}`,
   ).finally(() => questions.close());
 }

@@ -213,7 +213,7 @@ test('status reports a claim whose backups a restore suspended, but not a claim 
   const held = { 'backup.trimast.io/held': 'true' };
   world.claims = [annotated('a', { ...skip, ...held }), annotated('b', skip), annotated('c', held)];
   const health = await readBackupHealth({ api: async () => ({}) } as never);
-  expect(health?.problems.filter((text) => text.includes('not backed up'))).toEqual([
+  expect(health?.problems.filter((text) => text.includes('are suspended'))).toEqual([
     expect.stringContaining('shop/a'),
   ]);
 });

@@ -14,7 +14,7 @@ const objects = {
 
 test('doctor warns about a claim whose backups a restore has suspended', () => {
   expect(checkVolumeBackups(objects, 0)).toMatchObject([
-    { severity: 'warning', message: expect.stringContaining('shop/a is not backed up') },
+    { severity: 'warning', message: expect.stringContaining('shop/a are suspended') },
   ]);
 });
 
