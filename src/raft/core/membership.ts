@@ -98,7 +98,7 @@ function notMoved(view: MembershipView, change: MembershipChange & { type: 'upda
   const member = memberOf(view.configuration, id);
   if (member && moved!.lastIndex > 0 && moved!.lastIndex < matchIndex)
     return refuse(
-      `${copyRefusal}member ${id} (${member.name}): it is at ${member.address}, and the caller at ${address} lacks entries that the member has acknowledged,` +
+      `${copyRefusal}member ${id} (${member.name}): it is at ${member.address}, and the caller at ${address} lacks entries that the member has acknowledged, ` +
         'so the caller is an old copy of it',
     );
   const refusal = stillThere(view, id, address);
