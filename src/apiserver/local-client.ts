@@ -221,8 +221,8 @@ class LocalClient implements ApiClient {
 }
 
 /**
- * Returns the Kubernetes component that would make this user's writes, for use as the field manager. Tools expect those
- * names, and a stock component that replaces Trimast's then already owns its fields.
+ * Returns the field manager for this user's writes: the name of the Kubernetes component that would make them. Tools
+ * expect those names, and a stock component that replaces Trimast's component already owns the fields.
  */
 function programOf(user: UserInfo): string {
   if (user.name.startsWith(identities.nodeUserPrefix)) return 'kubelet';

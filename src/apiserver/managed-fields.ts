@@ -43,7 +43,8 @@ export function versionsOf(core: ApiCore, definition: ResourceDefinition): Versi
     const [group, version] = apiVersion.includes('/') ? apiVersion.split('/', 2) : ['', apiVersion];
     const other = core.registry.findKind({ group: group!, version: version!, kind: definition.kind });
     if (other) return storageOf(other) === storageOf(definition) ? other : undefined;
-    // The storage version still owns fields even if it is not served, as with MutatingAdmissionPolicy v1beta1.
+    // Managed fields may still refer to the storage version when it is not served, as with MutatingAdmissionPolicy
+    // v1beta1.
     if (!definition.stored || apiVersion !== apiVersionOf(definition.stored)) return undefined;
     const schema = core.schemas.definitionOfKind(apiVersion, definition.kind);
     return schema === undefined ? undefined : { ...definition, version: version!, schema, stored: undefined };
@@ -216,7 +217,7 @@ export function managedFieldsAfterUpdate(
   if (isReset(requested)) return undefined;
   const edited = requested && !sameValue(requested, before) ? decodeManagers(requested, false) : undefined;
   const managers = edited && edited.length > 0 ? edited : (decodeManagers(before, true) ?? []);
-  // The object's fields are not tracked yet. Tracking starts with the first apply.
+  // An object without managers stays untracked until its first apply.
   if (managers.length === 0) return undefined;
   if (writer.subresource === scaleSubresource && !ownsReplicas(definition, managers)) return before;
   const tracked = trackUpdate(versionsOf(core, definition), old, object, managers, writer);

@@ -179,7 +179,10 @@ function withManagedFields(object: KubernetesObject, record: ObjectRecord): Kube
   return managedFields ? { ...object, metadata: { ...object.metadata, managedFields } } : object;
 }
 
-/** Caches a write. `object` is the decoded form of the bytes, if known (`storedValue`), and is shared from then on. */
+/**
+ * Caches a written value. `object` is its decoded form, if the caller has it (see `storedValue`), and must not be
+ * modified afterwards.
+ */
 export function noteWritten(key: string, value: Uint8Array, object?: KubernetesObject): void {
   written.set(key, { value: writtenShelf.put(value), object }, value.length);
 }
@@ -206,7 +209,10 @@ function at(object: KubernetesObject, revision: number): KubernetesObject {
   return { ...object, metadata };
 }
 
-/** Like {@link decodeLean}, but may return only the metadata if `headSuffices` accepts it. */
+/**
+ * Like {@link decodeLean}, but may return an object with only its metadata decoded, if `headSuffices` returns true for
+ * that object.
+ */
 export function decodeNeeded(
   record: ObjectRecord,
   headSuffices: (head: KubernetesObject) => boolean,

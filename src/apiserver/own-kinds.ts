@@ -63,7 +63,8 @@ function role(
 export async function ensureOwnKinds(client: ApiClient, ensure: Ensure, isNew: boolean): Promise<void> {
   const ours = [logPipelineDefinition, ...volumeBackupDefinitions];
   await Promise.all(
-    // No name can conflict in a new cluster, and the snapshot class below needs its kind.
+    // In a new cluster the CRDs are marked as established at once: no names can conflict, and the snapshot class below
+    // needs its kind to be served.
     [...snapshotDefinitions, ...ours].map((definition) =>
       ensureDefinition(client, ensure, definition, { updatesSchema: ours.includes(definition), establishes: isNew }),
     ),

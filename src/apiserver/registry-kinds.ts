@@ -23,7 +23,7 @@ const roles: readonly (TypedObject & ClusterRole)[] = [
 
 export async function ensureRegistryKinds(client: ApiClient, ensure: Ensure): Promise<void> {
   await Promise.all([
-    // No other CRD uses this group, so the names cannot conflict.
+    // Established at once: no other CRD uses this group, so the names cannot conflict.
     ...registryDefinitions.map((definition) =>
       ensureDefinition(client, ensure, definition, { updatesSchema: true, establishes: true }),
     ),

@@ -73,7 +73,9 @@ export interface ResourceApiOptions extends OptionalKinds {
   readonly admission?: readonly AdmissionPlugin[];
   /** If absent, service account tokens are neither issued nor accepted. */
   readonly tokens?: ServiceAccountTokens | undefined;
-  /** Whether pods' default tokens stay valid for a year, beyond the expiry that clients are told. Default true. */
+  /**
+   * Whether pods' default tokens stay valid for a year, beyond the expiry that is reported to clients. Default true.
+   */
   readonly extendTokens?: boolean | undefined;
   readonly anonymous?: AnonymousAccess | undefined;
   /** Settings of the built-in admission plugins. */
@@ -82,7 +84,7 @@ export interface ResourceApiOptions extends OptionalKinds {
   readonly upgrade?: UpgradeState | undefined;
   /** If absent, no token is revoked. */
   readonly revocations?: Revocations | undefined;
-  /** Additional authorizers. */
+  /** Authorizers that run before or after the built-in ones. */
   readonly otherAuthorizers?: OtherAuthorizers | undefined;
   /** Additional token authenticators, tried in order. */
   readonly tokenAuthenticators?: readonly TokenAuthenticator[];
@@ -201,8 +203,7 @@ export class ResourceApi {
 
   /**
    * Waits until this replica has every acknowledged write, so that a kind that another master just started serving is
-   * served here too. It gives up after a second without an error, so that requests still get a response when there is
-   * no leader.
+   * served here too. Gives up silently after a second, so that requests still get a response when there is no leader.
    */
   async catchUp(): Promise<void> {
     await this.#core.store.linearizable({ timeoutMs: catchUpTimeoutMs }).catch(() => undefined);
@@ -318,7 +319,10 @@ export class ResourceApi {
     return createCopies(this.#core, context, target, object, count, options);
   }
 
-  /** Creates Events that differ only in their occurrences, each as if it were created separately. */
+  /**
+   * Creates one Event for each of `occurrences`, with the other fields from `common`, each as if it were created
+   * separately.
+   */
   createEvents(
     context: RequestContext,
     common: Event,

@@ -78,7 +78,8 @@ export function listFreshness(options: ListVersionOptions): Freshness {
   }
   const freshness = readFreshness(resourceVersion);
   if (freshness.kind !== 'not-older-than') return freshness;
-  // For compatibility, Kubernetes treats a list with a limit and a resourceVersion as Exact.
+  // For compatibility, Kubernetes treats a list with a limit and a non-zero resourceVersion, but no
+  // resourceVersionMatch, as Exact.
   const exact = match === 'Exact' || (match === '' && (options.limit ?? 0) > 0);
   return exact ? { kind: 'exact', revision: freshness.revision } : freshness;
 }

@@ -2,7 +2,7 @@
 import { ApiError } from '../api/status.ts';
 import { StoreError } from '../store/types.ts';
 
-/** Seconds after which a client should try again when this replica cannot serve now. */
+/** The delay, in seconds, after which a client should retry a request that failed temporarily. */
 const retryAfterSeconds = 1;
 
 /** Converts a StoreError to an ApiError. Returns any other error unchanged. */

@@ -44,8 +44,8 @@ export interface RequestContext {
 }
 
 /**
- * The input of an authorization decision. Verbs are Kubernetes' (get, list, watch, create, update, patch, delete,
- * deletecollection).
+ * The input of an authorization decision. `verb` is a Kubernetes verb, such as get, list, create or impersonate, or the
+ * lower-case HTTP method for a non-resource path.
  */
 export interface Attributes {
   readonly user: UserInfo;
@@ -75,7 +75,7 @@ export const identities = {
   mastersGroup: 'system:masters',
   nodesGroup: 'system:nodes',
   nodeUserPrefix: 'system:node:',
-  /** The user for the leader's loops that have no identity of their own. */
+  /** The user for the leader's control loops that have no identity of their own. */
   leaderUser: 'system:trimast-leader',
   /** The prefix of each controller's user name. The controller's name follows, as in Kubernetes. */
   controllerUserPrefix: 'system:serviceaccount:kube-system:',

@@ -46,7 +46,7 @@ export interface GrpcCallsOptions {
   readonly requests: Pick<RequestHandler, 'serve' | 'upgrade' | 'perform'>;
   /** Returns the result of `/readyz`. */
   readonly isReady: () => Promise<boolean>;
-  /** Aborts when this server shuts down. */
+  /** Is aborted when this server shuts down. */
   readonly closing: AbortSignal;
 }
 
@@ -74,7 +74,7 @@ export class GrpcCalls {
     });
   }
 
-  /** Excludes custom resources, which have no protobuf messages. */
+  /** The built-in kinds. Custom resources are excluded, because they have no protobuf messages. */
   get #definitions(): readonly ResourceDefinition[] {
     return this.#options.api.registry.definitions.filter(({ custom }) => !custom);
   }
@@ -211,7 +211,8 @@ export class GrpcCalls {
 }
 
 /**
- * Decodes the Status of a failed response. It is protobuf, except for log requests, which accept any type and get JSON.
+ * Decodes the Status of a failed response, which is protobuf or JSON. Log requests, for example, accept any type and
+ * get JSON.
  */
 function failureOf(body: Buffer | Uint8Array): ApiError {
   const isJson = body[0] === '{'.charCodeAt(0);

@@ -8,7 +8,7 @@ export type Verb =
   | 'list'
   | 'watch'
   | 'create'
-  /** A stream of objects, with one response for each. */
+  /** Creates a stream of objects, with one response for each. */
   | 'create-many'
   | 'update'
   | 'patch'

@@ -68,7 +68,7 @@ function textOf(bytes: Uint8Array, number: number): string {
   return Buffer.from(fieldOf(bytes, number)).toString('utf8');
 }
 
-/** Returns the raw bytes of the last field with this number. */
+/** Returns the raw bytes of the last length-delimited field with this number, or an empty array if there is none. */
 function fieldOf(bytes: Uint8Array, number: number): Uint8Array {
   const reader = new BinaryReader(bytes);
   let found: Uint8Array = nothing;

@@ -41,7 +41,7 @@ export function askingOf({ request, signal, headers }: Call): Asking {
 }
 
 /**
- * Runs the call, and resolves to the result of `answerOf` for the object.
+ * Gets, creates or updates one object, and resolves to the resulting object as encoded by `answerOf`.
  *
  * @throws ApiError
  */

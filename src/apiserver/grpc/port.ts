@@ -34,8 +34,8 @@ export async function forwardPort(method: Method, call: Call, upgrade: Upgrade):
     const headers = { port: String(start.value.port), requestid: '0' };
     const errors = session.openStream({ ...headers, streamtype: 'error' });
     const data = session.openStream({ ...headers, streamtype: 'data' });
-    // The code that reads these streams sees their errors. This handler ignores writes that fail after reading has
-    // finished.
+    // Prevents unhandled `error` events from writes that fail after reading has finished. Earlier errors reach the code
+    // that reads these streams.
     for (const stream of [errors, data]) stream.on('error', () => undefined);
     errors.end();
     const said = text(errors).catch(() => '');

@@ -69,7 +69,7 @@ export interface AnswerReader {
 }
 
 /**
- * The subset of a response that the API server uses. `close` is its last event. A writer must wait for `drain` if
+ * The subset of an HTTP response that the API server uses. `close` is its last event. A writer must wait for `drain` if
  * `write` returns false.
  */
 export class RestAnswer extends EventEmitter {
@@ -77,7 +77,9 @@ export class RestAnswer extends EventEmitter {
   headersSent = false;
   writableEnded = false;
   destroyed = false;
-  /** The reader's watch encoding, wrapped so that an ERROR event ends the response. */
+  /**
+   * The reader's watch encoding, wrapped so that an exception, such as the one for an ERROR event, ends the response.
+   */
   readonly ownWatch: OwnWatch | undefined;
   /** The reader's error, or the reason why the response was interrupted. */
   error: unknown;

@@ -47,8 +47,8 @@ export type WriteHeaders = {
 };
 
 /**
- * Rejects invalid or unsupported write headers, because ignoring one such as `dry-run` could destroy data. Reads are
- * not checked.
+ * Rejects invalid or unsupported write headers, because ignoring a header such as `dry-run` could destroy data. The
+ * headers of read calls are not checked.
  *
  * @throws ApiError BadRequest
  */

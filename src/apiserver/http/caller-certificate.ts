@@ -16,7 +16,11 @@ interface Caller {
   readonly certificateEndsMs: number;
 }
 
-/** @throws ApiError Unauthorized */
+/**
+ * Returns the user of the request's client certificate, if there is one.
+ *
+ * @throws ApiError Unauthorized
+ */
 export function certificateOf(request: HttpRequest): UserInfo | undefined {
   const http2 = (request as { stream?: { session?: { socket: TLSSocket } } }).stream?.session;
   const owner: object | undefined = http2 ?? request.socket;

@@ -1,5 +1,5 @@
 /**
- * Impersonation that is limited to certain requests (KEP-5284). The caller needs two permissions of one mode:
+ * Impersonation that is limited to certain requests (KEP-5284). The caller needs two permissions for the same mode:
  * `impersonate:MODE` on the identity, and `impersonate-on:MODE:VERB` on the request's target.
  */
 import { dns1123Subdomain } from '../../api/meta/names.ts';
@@ -16,7 +16,7 @@ export interface Account {
   readonly name: string;
 }
 
-/** A permission on a part of an identity. */
+/** A part of an identity (user, group, UID or extra value), expressed as the resource on which it is authorized. */
 export interface IdentityPart {
   readonly group: string;
   readonly resource: string;

@@ -1,4 +1,7 @@
-/** The discovery routes: `/api` and `/apis` (plain and aggregated), `/openapi` and `/version`. */
+/**
+ * The discovery routes: `/api` and `/apis` (plain and aggregated), `/openapi`, `/version` and the OpenID Connect
+ * documents.
+ */
 import { withCustomSchemas } from '../../api/custom-resources/schema-set.ts';
 import { type AggregatedVersion, aggregatedDiscovery, aggregatedMediaType } from '../../api/discovery/aggregated.ts';
 import { groupVersionPath, type ServedResource } from '../../api/discovery/groups.ts';
@@ -72,7 +75,10 @@ export function createDiscoveryRoutes(
   /** Ignores APIServices that claim a group version that this server serves itself. */
   const remotes = () =>
     (aggregator?.services.list() ?? []).filter((remote) => !api.registry.definitions.some(isOf(remote)));
-  /** Omits the built-in metrics API when a metrics server is installed. */
+  /**
+   * The resources that this server lists as its own. The built-in metrics API is omitted if an APIService provides that
+   * API.
+   */
   const ownResources = () => {
     const { documented, resources } = current();
     return remotes().some((remote) => metricsResources.some(isOf(remote))) ? documented : resources;

@@ -40,7 +40,7 @@ export interface EncodeOptions {
 /** The chunk size for writing to the socket or the compressor. */
 const chunkBytes = 128 * 1024;
 
-/** The objects of a list with more items than this are not cached after decoding. */
+/** If a list has more items than this, its decoded objects are not cached. */
 const manyItems = 200;
 
 const metaV1 = 'io.k8s.apimachinery.pkg.apis.meta.v1';
@@ -332,7 +332,8 @@ export class EventEncoder {
     if (as === 'object') return { kind: this.#definition.kind, apiVersion: apiVersionOf(this.#definition), metadata };
     const meta = `meta.k8s.io/${metaVersion}`;
     if (as === 'PartialObjectMetadata') return { kind: as, apiVersion: meta, metadata };
-    // A table's own metadata has no annotations, so clients look for the end of the initial events in a row.
+    // Clients of a Table watch look for the annotation that ends the initial events in a row's object, because a
+    // Table's own metadata cannot have annotations.
     const cells = this.#definition.columns.map(() => '');
     const rows = initialEventsEnd
       ? [{ cells, object: toPartialObjectMetadata({ metadata } as unknown as KubernetesObject, metaVersion) }]
@@ -364,7 +365,10 @@ const lastBatches = new Map<
   { readonly batch: readonly WatchRecord[]; readonly schema: string; readonly bytes: Buffer }
 >();
 
-/** A small cache is enough, because all watchers get an event within a few event loop turns. */
+/**
+ * The size of the cache of protobuf-encoded objects. It can be small, because all watchers get an event within a few
+ * event loop turns.
+ */
 const recentBudgetBytes = 2 * 1024 * 1024;
 const recentProtobuf = new WeakGenerationalCache<Uint8Array, { readonly revision: number; readonly bytes: Buffer }>(
   recentBudgetBytes,

@@ -58,11 +58,11 @@ export interface LiveChunks {
 export class Exchange {
   readonly request: HttpRequest;
   readonly url: URL;
-  /** Replaced once if the caller impersonates another user. */
+  /** The request context. It is replaced if the caller impersonates another user. */
   context: RequestContext;
   /** The audit trail, if this request is audited. */
   audit: AuditTrail | undefined;
-  /** Aborts when the response has ended or the client has disconnected. */
+  /** Is aborted when the response has ended or the client has disconnected. */
   readonly signal: AbortSignal;
   readonly #response: ServerResponse;
   readonly #warnings = new Warnings();

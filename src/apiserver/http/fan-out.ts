@@ -1,6 +1,7 @@
 /**
- * One write may affect thousands of watch streams. They are served in queue order, a limited number per event loop
- * turn. Early responses are thus sent while the rest are written, and other requests can run in between.
+ * A single store write may affect thousands of watch streams. They are served in queue order, a limited number per
+ * event loop turn, so that the first responses go out while the rest are being written and other requests can run in
+ * between.
  */
 
 const streamsPerTurn = 100;
@@ -8,7 +9,7 @@ const streamsPerTurn = 100;
 let waiting: (() => void)[] = [];
 let next = 0;
 
-/** Calls `send` once, in a later event loop turn. `send` must not throw. */
+/** Queues `send`, which is called once and never synchronously. `send` must not throw. */
 export function soon(send: () => void): void {
   if (waiting.push(send) === 1) setImmediate(serve);
 }

@@ -42,7 +42,7 @@ export interface ResourceHandlerOptions {
   readonly watches: WatchSeats;
   /** If absent, watches are served even while the replica may be stale. */
   readonly serving?: Serving | undefined;
-  /** Aborts when this server shuts down. Watches then end, and clients resume them on another master. */
+  /** Is aborted when this server shuts down. Watches then end, and clients resume them on another master. */
   readonly closing: AbortSignal;
 }
 
@@ -339,8 +339,8 @@ async function streamWatch(options: ResourceHandlerOptions, exchange: Exchange, 
       get waiting() {
         return live.waiting;
       },
-      // Merges the queued batches into one, so that watchers with the same events share the encoding even across
-      // several writes.
+      // Merges the queued batches into one, so that watchers with the same events share the encoded bytes even if the
+      // events came from several store writes.
       take() {
         const batches: (readonly WatchRecord[])[] = [];
         for (let batch = live.take(); batch; batch = live.take()) batches.push(batch);

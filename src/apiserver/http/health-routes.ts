@@ -9,7 +9,7 @@ import { textContentType } from '../../lib/metrics/registry.ts';
 import { identities } from '../types.ts';
 import type { Exchange } from './exchange.ts';
 
-/** Returns undefined if the check passes, otherwise the problem. */
+/** Returns undefined if the check passes, otherwise a description of the problem. */
 export type HealthCheck = () => string | undefined | Promise<string | undefined>;
 
 export type HealthChecks = Readonly<Record<string, HealthCheck>>;

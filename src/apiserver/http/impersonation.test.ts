@@ -8,8 +8,8 @@ const pods = '/api/v1/namespaces/default/pods';
 const agent = 'system:serviceaccount:default:agent';
 
 /**
- * Sets up a caller on node n1 that may list pods in impersonation mode `mode`, as the identities that `identity`
- * matches.
+ * Sets up a caller on node n1 that may list pods while impersonating, in mode `mode`, an identity that the rule
+ * `identity` matches.
  */
 async function deputy(mode: string, identity: Partial<PolicyRule>) {
   const { api, client } = await createTestApi();

@@ -21,7 +21,7 @@ import type { RequestInfo } from './request-info.ts';
 
 const extraPrefix = 'impersonate-extra-';
 
-/** The limit on the groups and extra values that a request may impersonate. */
+/** The maximum number of groups and extra values, counted together, that a request may impersonate. */
 const maxValues = 64;
 
 /**

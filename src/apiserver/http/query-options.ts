@@ -27,7 +27,8 @@ function flag(query: URLSearchParams, name: string): boolean | undefined {
 }
 
 /**
- * Parses a flag that affects what a write destroys, so an unknown value must not be read as false.
+ * Parses a boolean parameter that decides what a write destroys. An unknown value is rejected instead of being read as
+ * false.
  *
  * @throws ApiError BadRequest
  */

@@ -1,6 +1,6 @@
 /**
  * The image registry authenticates its own callers, some of them with registry-specific credentials. These functions
- * pass such a caller through the gate, which checks for revocation.
+ * let the API server check whether such a caller has been revoked.
  */
 import type { HttpRequest } from '../streaming-types.ts';
 import type { UserInfo } from '../types.ts';

@@ -33,8 +33,8 @@ const switchingProtocols = 101;
 const internalError = 500;
 
 /**
- * A node's certificate is revoked once the node has left the cluster. If the node retries this request because the
- * response was lost, it still gets a success response.
+ * The path at which a node leaves the cluster, which revokes its certificate. If the node retries the request because
+ * the response was lost, it still gets a success response.
  */
 const leavePath = '/trimast/leave';
 
@@ -291,7 +291,10 @@ export class RequestHandler {
     return user;
   }
 
-  /** A dashboard session takes precedence over a client certificate that the browser also presents. */
+  /**
+   * Authenticates the caller and checks for revocation. A dashboard session takes precedence over a client certificate
+   * that the browser also presents.
+   */
   async #identify(request: HttpRequest): Promise<Caller> {
     const { api, dashboard } = this.#options;
     try {
@@ -347,7 +350,8 @@ export interface KnownRequest {
 function auditStart(response: ServerResponse, { verb }: RequestInfo, trail: AuditTrail): void {
   const flushHeaders = response.flushHeaders?.bind(response);
   response.flushHeaders = () => {
-    // Records a watch without syncing the audit log, because watches are too frequent. Other streams sync it.
+    // The start of a watch is recorded without syncing the audit log, because watches are too frequent. The start of
+    // any other stream is synced.
     if (verb === 'watch') trail.started(response.statusCode);
     else void trail.opened(response.statusCode);
     flushHeaders?.();
@@ -369,8 +373,8 @@ function pathInfo({ method = 'GET' }: HttpRequest, { pathname }: URL): RequestIn
 }
 
 /**
- * Sessions and registry tokens from released versions lack the certificate's issue time, so any revocation of the name
- * invalidates them.
+ * Gives a user without a credential one with issue time 0, so that any revocation of the name applies. Sessions and
+ * registry tokens that earlier releases issued lack the certificate's issue time.
  */
 function withCredential(user: UserInfo): UserInfo {
   return user.credential ? user : { ...user, credential: { holder: user.name, issuedMs: 0 } };

@@ -103,7 +103,7 @@ export function decodeSegment(part: string): string {
   }
 }
 
-/** Whether the request is a watch, a pod stream or a proxy request. */
+/** Whether the request is a watch, or addresses the log, exec, attach, portforward or proxy subresource. */
 export function isLongRunning(info: RequestInfo): boolean {
   return info.kind === 'resource' && (info.verb === 'watch' || longSubresources.has(info.subresource ?? ''));
 }

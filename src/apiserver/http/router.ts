@@ -1,6 +1,6 @@
 /**
- * Applies the concurrency limits, and routes a request to a resource, a document, a health check or an aggregated API
- * server.
+ * Applies the concurrency limits, and routes a request to its handler: a resource, a discovery document, a health
+ * check, metrics, a `/debug` or `/trimast` route, or an aggregated API server.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';

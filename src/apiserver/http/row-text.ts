@@ -15,7 +15,9 @@ const forgetAfterMs = 30_000;
 
 export interface RowForm {
   readonly version: MetaVersion;
-  /** Omits annotations, labels and managed fields, which make up most of a large table. */
+  /**
+   * Keeps only the identifying metadata. Annotations, labels and managed fields would make up most of a large table.
+   */
   readonly isShort: boolean;
 }
 

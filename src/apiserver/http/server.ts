@@ -63,7 +63,7 @@ const maxConnections = 20_000;
  */
 const sockets = 16;
 const backlog = 256 * sockets;
-/** The limit on concurrent requests per HTTP/2 connection. A client holds one for each kind that it watches. */
+/** The limit on concurrent requests per HTTP/2 connection. Each of a client's watches counts as one request. */
 const maxStreamsPerConnection = 1_000;
 /** TCP keep-alive detects peers that vanished without closing the connection. */
 const keepAliveMs = 30_000;
@@ -121,7 +121,7 @@ export interface ApiServerOptions {
   readonly debugControlPlane?: (() => Promise<object>) | undefined;
   /** Serves `/debug/doctor`: measurements of this master's host. */
   readonly debugDoctor?: (() => Promise<object>) | undefined;
-  /** A client that has not finished its TLS handshake within this time is disconnected. Default 10,000. */
+  /** A client that has not finished its TLS handshake within this time is disconnected. Defaults to 10 s. */
   readonly handshakeTimeoutMs?: number | undefined;
 }
 
@@ -249,8 +249,8 @@ class HttpsApiServer implements ApiServer {
       refused.add(socket);
       options.logger.debug({ err: error }, 'unreadable request');
       const established = (socket as TLSSocket).getProtocol?.() != null;
-      // As in Kubernetes, a missing or incomplete request gets no response. The client of an idle connection does not
-      // expect one.
+      // As in Kubernetes, a request that times out before it is complete gets no response. The client of an idle
+      // connection would not expect a response.
       const silent = (error as NodeJS.ErrnoException).code === 'ERR_HTTP_REQUEST_TIMEOUT';
       if (established && !silent)
         refuseUpgrade(socket, new ApiError('BadRequest', `the request could not be read: ${error.message}`));
@@ -294,7 +294,7 @@ class HttpsApiServer implements ApiServer {
     // from the stream ID that a racing request was not processed, and retry it. After a reset it could not.
     for (const session of this.#sessions) askToLeave(session);
     // Closes the health check connections of load balancers and other masters. `trimast lb` and the leader then check
-    // /readyz at once, and stop sending clients here.
+    // `/readyz` at once, and stop sending clients here.
     for (const socket of this.#sockets)
       if (isLoadBalancer(socket) || (this.#checkers.has(socket) && isMaster(socket))) socket.destroySoon();
   }

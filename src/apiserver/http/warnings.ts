@@ -1,6 +1,7 @@
 /**
  * Collects the `Warning` headers of one response, deduplicated and in order. As in kube-apiserver, if their total
- * length exceeds the limit, each is truncated, and those that still do not fit are dropped.
+ * length exceeds the limit, each warning is truncated, and further warnings are dropped once the limit is reached
+ * again.
  */
 
 /** The total length above which each warning is truncated. */

@@ -1,6 +1,6 @@
 /**
  * Limits the open watches of one master. Each costs a few KiB and some work on every write, for as long as its client
- * keeps it open.
+ * keeps it open. The same class limits other long-running requests, such as pod streams.
  */
 import { ApiError } from '../../api/status.ts';
 import type { UserInfo } from '../types.ts';
@@ -20,7 +20,7 @@ export class WatchSeats {
   readonly #what: string;
   #taken = 0;
 
-  /** `what` names the limited resource in error messages. */
+  /** `what` names the counted items in error messages, such as "watches". */
   constructor(limits = defaultLimits, what = 'watches') {
     this.#limits = limits;
     this.#what = what;

@@ -72,8 +72,8 @@ const handshakeErrors = metrics.counter({
   help: 'TLS handshakes that failed.',
 });
 
-// Creates the error series in advance. Error budget rules add failures to slow responses, and without these series that
-// sum would be empty while nothing fails.
+// Creates the series for code 500 in advance. Error budget rules sum failed and slow requests, and without these series
+// that sum would have no value until a request fails.
 for (const verb of ['GET', 'LIST', 'POST', 'PUT', 'PATCH', 'DELETE'])
   total.with(verb, '', '', '', '', '', component, '', '500');
 
@@ -184,7 +184,7 @@ const known = new WeakMap<object, Map<string, Series>>();
 
 function seriesOf(api: ResourceApi, info: RequestInfo, dryRun: string): Series {
   const definition = info.kind === 'resource' ? api.definition(info) : undefined;
-  // Even an unauthenticated client can send any dryRun value, and must not create a series for each.
+  // Any client, even an unauthenticated one, can send any dryRun value, so all invalid values share one label value.
   if (dryRun !== '' && dryRun !== 'All') return new Series(labelValues(info, undefined), 'invalid');
   // Unusual combinations are not cached.
   if (!definition || info.kind !== 'resource' || dryRun !== '')

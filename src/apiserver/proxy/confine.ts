@@ -1,6 +1,6 @@
 /**
- * Pods, Services, nodes and aggregated API servers respond at the dashboard's origin. These rules keep their responses
- * from acting as that origin in a browser, and hide the dashboard's cookies from them.
+ * Responses from pods, Services, nodes and aggregated API servers reach the browser from the dashboard's origin. These
+ * rules keep the responses from acting as that origin, and hide the dashboard's cookies from those servers.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { isFromLocalProxy } from '../http/local-proxy.ts';
@@ -18,7 +18,9 @@ const originWide = [
   'service-worker-allowed',
   'strict-transport-security',
 ];
-/** Matches the cookies of any cluster, because clusters on one host share cookies. */
+/**
+ * Matches the dashboard cookies of any cluster, because a browser sends the same cookies to all clusters on one host.
+ */
 const dashboardCookie = /__Host-trimast-/i;
 
 export function confinedHeaders(request: HttpRequest, given: IncomingHttpHeaders): IncomingHttpHeaders {
@@ -35,8 +37,8 @@ export function confinedHeaders(request: HttpRequest, given: IncomingHttpHeaders
   // Drops `Set-Cookie` for browsers. Such cookies could displace the dashboard's session cookie, or make every request
   // too large.
   if (site !== undefined || origin !== undefined) delete headers['set-cookie'];
-  // Drops redirects for same-origin fetches. Only the dashboard makes them, and it would repeat its request, with its
-  // session, at the new address.
+  // Drops redirects for same-origin fetches. Only the dashboard makes such fetches, and it would repeat its request,
+  // with its session, at the new address.
   if (site === 'same-origin' && destination === 'empty') delete headers.location;
   // Appends the sandbox to the upstream's own policy. A browser enforces every policy in the list.
   return { ...headers, 'content-security-policy': appended(headers['content-security-policy'], sandboxPolicy) };

@@ -197,8 +197,8 @@ async function allowedAddress(host: string): Promise<string> {
 }
 
 /**
- * Starts TLS for https targets. As in Kubernetes, the certificate is not verified, because its expected name is
- * unknown.
+ * Starts TLS for https targets. As in Kubernetes, the target's certificate is not verified, because the name to expect
+ * in it is unknown.
  */
 async function secured(
   socket: Duplex,

@@ -41,7 +41,10 @@ for (const range of [
   notGlobalUnicast.addSubnet(base, Number(length), isIPv6(base) ? 'ipv6' : 'ipv4');
 }
 
-/** Whether the address is global unicast. The proxy subresources refuse other addresses that an API object names. */
+/**
+ * Whether the address is global unicast. The proxy subresources refuse to connect to any other address found in an API
+ * object.
+ */
 export function isGlobalUnicast(ip: string): boolean {
   return isIP(ip) !== 0 && !notGlobalUnicast.check(ip, isIPv6(ip) ? 'ipv6' : 'ipv4');
 }

@@ -62,8 +62,8 @@ async function throughAgent(
 }
 
 /**
- * Whether the error may mean that the node's server has no `/connect` path. A stock kubelet responds to it with a plain
- * 404.
+ * Whether the error may mean that the node's server has no `/connect` path. A stock kubelet responds to that path with
+ * a plain 404.
  */
 function isUnknownPath(error: unknown): boolean {
   return isReason(error, 'NotFound') || (error instanceof ApiError && /answered HTTP 404/.test(error.message));

@@ -40,8 +40,8 @@ export function serviceResolver({ client, dial, random }: ServiceConnectorOption
   return async ({ namespace, name, port }) => {
     const any = { resourceVersion: '0' };
     const service = await client.get<Service>(resources.services, { namespace, name }, any).catch((error: unknown) => {
-      // Converts NotFound to a plain Error, because the API client did not request this Service and must not get a 404
-      // for it.
+      // Converts NotFound to a plain Error, because the API server's client did not request this Service and must not
+      // get a 404 for it.
       throw isReason(error, 'NotFound')
         ? new Error(`service ${JSON.stringify(name)} not found`, { cause: error })
         : error;

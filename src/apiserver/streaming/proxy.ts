@@ -18,7 +18,10 @@ import { acceptLogSocket, chooseLogProtocol, sendLog } from './log-websocket.ts'
 
 /** The limits on concurrent streams on this replica. */
 const limits = { total: 4_000, perUser: 2_000 };
-/** An agent serves at most 2,000 streams and cannot tell users apart, so each master gives a user a quarter of that. */
+/**
+ * An agent serves at most 2,000 streams and cannot tell users apart, so each master limits a user to a quarter of that
+ * per node.
+ */
 const defaultNodeLimits = { total: 2_000, perUser: 500 };
 
 /** The request headers that are forwarded to the agent. The client's credentials are not. */

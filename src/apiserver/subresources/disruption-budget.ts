@@ -79,7 +79,10 @@ export function spend(budget: PodDisruptionBudget, podName: string, now: string)
   };
 }
 
-/** The error for when the pod has changed, or the controller has not processed the budget yet. */
+/**
+ * Returns the error for an eviction whose pod has changed since the decision, or whose budget the controller has not
+ * processed yet.
+ */
 export function stillProcessed(name: string): ApiError {
   const message = `The disruption budget ${name} is still being processed by the server.`;
   return new ApiError('TooManyRequests', violation, {

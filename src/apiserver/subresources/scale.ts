@@ -176,7 +176,7 @@ async function applyScale(
 
 /** @throws ApiError Invalid */
 function checkReplicas({ custom }: ResourceDefinition, name: string, replicas: number): void {
-  // For a custom resource, its own validation reports the error.
+  // A negative count for a custom resource is left to that resource's own validation.
   if (replicas >= 0 || custom) return;
   throw invalid(scaleKind, name, [fieldInvalid('spec.replicas', replicas, 'must be greater than or equal to 0')]);
 }

@@ -33,8 +33,8 @@ const defaultSeconds = 3_600;
 const minSeconds = 600;
 const maxSeconds = 2 ** 32;
 /**
- * The lifetime in seconds that is requested for a pod's default token. Such tokens stay valid beyond the expiry that
- * clients are told.
+ * The lifetime in seconds that is requested for a pod's default token. Such tokens may stay valid beyond the expiry
+ * that is reported to clients.
  */
 const podTokenSeconds = 3_607;
 const extendedSeconds = 365 * 24 * 3_600;

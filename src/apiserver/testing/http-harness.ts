@@ -87,7 +87,7 @@ export async function startHttpHarness(
   function call(method: string, path: string, { headers = {}, body, as = 'admin' }: CallOptions = {}): Promise<Answer> {
     // Sends a Buffer, because Node.js writes the headers in UTF-8 if the body is a string, and in Latin-1 otherwise.
     const bytes = body === undefined ? body : Buffer.from(typeof body === 'string' ? body : JSON.stringify(body));
-    // Node.js frames the body of a DELETE only when told its length.
+    // Node.js sends the body of a DELETE correctly only if Content-Length is set.
     const length = bytes === undefined ? {} : { 'content-length': String(bytes.length) };
     const all = { ...headers, ...length };
     return new Promise((resolve, reject) => {
@@ -117,7 +117,7 @@ export async function startHttpHarness(
     });
   }
 
-  /** Yields the events of a watch; ends it when the loop is left. */
+  /** Yields the events of a watch. The watch is closed when the caller stops iterating. */
   // biome-ignore lint/suspicious/noExplicitAny: tests look into events freely
   async function* watch(path: string, headers: Record<string, string> = {}): AsyncGenerator<any> {
     const target = { host: '127.0.0.1', port: server.port, path, headers, agent: false, ...tlsOf('admin') };

@@ -5,7 +5,7 @@ import { x509 } from '../../pki/x509-library.ts';
 
 export const signingRequests = { group: 'certificates.k8s.io', version: 'v1', resource: 'certificatesigningrequests' };
 
-/** `subject`: as in `CN=alice, O=developers`. */
+/** `subject` is a distinguished name, such as `CN=alice, O=developers`. */
 export async function signingRequest(signer: string, subject: string, dnsName?: string): Promise<KubernetesObject> {
   const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
   const request = await x509.Pkcs10CertificateRequestGenerator.create({

@@ -10,7 +10,8 @@ import { exportRequest, parseTraceParent, type Span } from './spans.ts';
 
 export interface TracingConfig extends EndpointConfig {
   /**
-   * The sampling rate for requests without a `traceparent`. Default 0. Requests in a sampled trace are always traced.
+   * The sampling rate for requests without a valid `traceparent`. Default 0. Other requests are traced if their
+   * `traceparent` is marked as sampled.
    */
   readonly samplingRatePerMillion?: number | undefined;
 }
