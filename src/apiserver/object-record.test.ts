@@ -5,7 +5,7 @@ import { createLocalClient, findObject } from './local-client.ts';
 import { decodeFresh, decodeShared, recordOf } from './object-record.ts';
 import { createTestApi, nodeUser } from './testing/test-api.ts';
 
-test('cached decoded objects equal their stored bytes after every kind of write', async () => {
+test('cached decoded objects match their stored bytes after a create, bind, update, status update, patch and graceful delete', async () => {
   const { store, api, client } = await createTestApi({ policy: true });
   const node = createLocalClient(api, { user: nodeUser('n1') });
   const key = { namespace: 'default', name: 'a' };

@@ -140,7 +140,7 @@ test('a patch that changes nothing writes nothing', async () => {
   expect(patched.metadata?.resourceVersion).toBe(created.metadata?.resourceVersion);
 });
 
-test('an update cannot change uid and creationTimestamp, and a wrong uid is refused', async () => {
+test('an update cannot change creationTimestamp, and an update with a wrong uid is a Conflict', async () => {
   const { client } = await createTestApi();
   const created = await client.create<ConfigMap>(resources.configMaps, configMap('a'));
   const metadata = { name: 'a', namespace: 'default', creationTimestamp: '2001-01-01T00:00:00Z' };
@@ -185,7 +185,7 @@ test("a Service's finalizers can be added and removed through its status, as clo
   expect((await failure(client.get(resources.services, name))).message).toBe('services "web" not found');
 });
 
-test('propagation policies become finalizers for the garbage collector', async () => {
+test('the Foreground and Orphan propagation policies add finalizers for the garbage collector', async () => {
   const { client } = await createTestApi();
   for (const [policy, finalizer] of [
     ['Foreground', 'foregroundDeletion'],
@@ -199,7 +199,7 @@ test('propagation policies become finalizers for the garbage collector', async (
   }
 });
 
-test('delete preconditions are checked', async () => {
+test('a delete with a wrong uid precondition is a Conflict and keeps the object', async () => {
   const { client } = await createTestApi();
   await client.create(resources.configMaps, configMap('a'));
   const error = await failure(client.delete(resources.configMaps, key, { preconditions: { uid: 'other' } }));
@@ -207,7 +207,7 @@ test('delete preconditions are checked', async () => {
   await client.get(resources.configMaps, key);
 });
 
-test('lists come in pages of one revision, although objects change in between', async () => {
+test('the pages of a list come from one revision, even if objects change between requests', async () => {
   const { api, client } = await createTestApi();
   for (const name of ['a', 'b', 'c', 'd', 'e']) await client.create(resources.configMaps, configMap(name));
   const target = { resource: resources.configMaps, namespace: 'default' };
@@ -253,7 +253,7 @@ test('an expired continue token fails with a 410 whose new token continues the l
   expect(rest.items).toHaveLength(3);
 });
 
-test('lists support NotOlderThan and Exact, and reject future versions and forbidden combinations', async () => {
+test('a list is not older than its resourceVersion, matches it with Exact, and rejects malformed values and forbidden combinations', async () => {
   const { api, client, store } = await createTestApi();
   await client.create(resources.configMaps, configMap('a'));
   const before = String(store.revision);
@@ -284,7 +284,7 @@ test('lists filter by label and by field, and reject an unknown field selector',
   expect(error.message).toBe('field label not supported: spec.nope');
 });
 
-test('a dry run makes the same checks and writes nothing', async () => {
+test('a dry-run create, update or delete writes nothing, and a dry-run create of an existing object gets a 409', async () => {
   const { api, client, store } = await createTestApi();
   const target = { resource: resources.configMaps, namespace: 'default' };
   const context = { user: admin };
@@ -320,7 +320,7 @@ test('scale reads and writes the replicas of a deployment', async () => {
   expect((await failure(client.update(resources.deployments, negative as never, 'scale'))).code).toBe(422);
 });
 
-test('binding assigns a pod once', async () => {
+test('binding assigns a pod to a node, and a second binding is a Conflict', async () => {
   const { client } = await createTestApi();
   await client.create(resources.pods, pod('a'));
   await client.bind(key, 'n1');
@@ -344,7 +344,7 @@ test('nominatedNodeName is cleared on binding and cannot be set afterwards', asy
   expect((await failure(nominate('n2'))).message).toMatch(/nominatedNodeName: Forbidden: .* already bound/);
 });
 
-test('eviction deletes the pod, with the options of its body', async () => {
+test('eviction deletes the pod with the grace period from its deleteOptions', async () => {
   const { api, client } = await createTestApi();
   await client.create(resources.pods, pod('a', 'n1'));
   const eviction = {
@@ -394,7 +394,7 @@ test('eviction checks and charges the disruption budget, and records the reason 
   expect((await failure(evict('b'))).code).toBe(429);
 });
 
-test('a name with a slash cannot reach another namespace', async () => {
+test('a namespace that contains a slash is rejected with a 400', async () => {
   const { client } = await createTestApi();
   await client.create(resources.configMaps, configMap('a'));
   const error = await failure(client.get(resources.configMaps, { namespace: 'default/a', name: '' }));
@@ -402,7 +402,7 @@ test('a name with a slash cannot reach another namespace', async () => {
   expect((await failure(client.list(resources.configMaps, { namespace: 'default/' }))).code).toBe(400);
 });
 
-test('ephemeral containers are added through their subresource, and never changed', async () => {
+test('ephemeral containers can be added through their subresource, but not changed', async () => {
   const { client } = await createTestApi();
   await client.create(resources.pods, pod('a', 'n1'));
   const add = (name: string, image: string) =>
@@ -483,7 +483,7 @@ test("an informer reuses another informer's current objects, and reads the rest 
   stop.abort();
 });
 
-test('deletecollection deletes what the selector matches', async () => {
+test('deletecollection deletes only the objects that match the selector', async () => {
   const { client } = await createTestApi();
   for (const name of ['a', 'b']) await client.create(resources.configMaps, configMap(name, {}, { app: 'x' }));
   await client.create(resources.configMaps, configMap('c'));

@@ -4,7 +4,7 @@ import { createTestApi } from './testing/test-api.ts';
 
 const rbac = (resource: string) => ({ group: 'rbac.authorization.k8s.io', version: 'v1', resource });
 
-test('a list that selects one name is authorized by roles that name that object', async () => {
+test('a role with resourceNames allows a list only if its field selector requires one of those names', async () => {
   const { client, clientFor } = await createTestApi();
   const apiVersion = 'rbac.authorization.k8s.io/v1';
   const rules = [{ verbs: ['list'], apiGroups: [''], resources: ['secrets'], resourceNames: ['mine'] }];

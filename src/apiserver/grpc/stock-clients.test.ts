@@ -61,7 +61,7 @@ test.each(['gzip', 'deflate'] as const)(
   },
 );
 
-test('apply sets false and zero for the fields named in zero-fields', async () => {
+test('apply resets the fields named in zero-fields to false or 0, and rejects invalid paths', async () => {
   const theirs = deployment('paused', { paused: true, minReadySeconds: 5 });
   Object.assign(theirs.spec.template.spec.containers[0]!, { tty: true });
   await client.call(apps, 'ApplyDeployment', theirs, { 'field-manager': 'other' });
@@ -97,7 +97,7 @@ test('the type of an IntOrString is inferred if omitted, and an unknown type is 
   await expect(create('unknown', { type: 2n, strVal: 'http' })).rejects.toMatchObject(invalid);
 });
 
-test('an unrecognized safety option is rejected, and nothing is deleted or run', async () => {
+test('an unknown propagation policy, or a misspelled, invalid or unsupported write header, is rejected without deleting the object', async () => {
   const key = { namespace, name: 'kept' };
   await client.call(core, 'CreateConfigMap', configMap('kept'));
   await expect(client.call(core, 'DeleteConfigMap', { ...key, propagationPolicy: 7 })).rejects.toMatchObject(invalid);

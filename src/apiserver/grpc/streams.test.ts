@@ -111,7 +111,7 @@ test('each object is authorized and audited separately', async () => {
   );
 });
 
-test("the stream's headers carry the write options", async () => {
+test('the dry-run and field-manager headers of a stream apply to its objects', async () => {
   const [dry] = await createMany([object('dry')], client, { 'dry-run': 'true' });
   expect(dry).toMatchObject({ name: 'dry', resourceVersion: '' });
   expect(stored('dry')).toBeUndefined();
@@ -120,7 +120,7 @@ test("the stream's headers carry the write options", async () => {
   expect(owned.metadata!.managedFields).toMatchObject([{ manager: 'tests' }]);
 });
 
-test('objects beyond the in-flight limit are queued and all created, even if the client reads late', async () => {
+test('a stream of 2,000 objects gets every response in order, even if the client reads late', async () => {
   const creating = client.both(core, 'CreateManyConfigMaps');
   const names = Array.from({ length: 2_000 }, (_, index) => `many-${index}`);
   for (const name of names) creating.write(object(name));
@@ -144,7 +144,7 @@ test('a malformed message gets a failure response', async () => {
   expect(answers.map(([tag]) => tag! >> 3)).toEqual([6]);
 });
 
-test('cancelling a stream keeps the created objects and does not affect other calls', async () => {
+test('cancelling a stream keeps an object that it already created, and a later stream still works', async () => {
   const creating = client.both(core, 'CreateManyConfigMaps');
   const ended = new Promise((resolve) => creating.once('error', resolve));
   creating.write(object('before'));
@@ -193,7 +193,7 @@ test('a watch with a delay batches changes and delivers all of them in order', a
   watch.close();
 });
 
-test('on shutdown, streams and watches end after delivering what was in flight', async () => {
+test('on shutdown, a create stream and a watch end with UNAVAILABLE, and the watch first delivers its delayed batch', async () => {
   const ending = await startHttpHarness();
   const caller = new TypedClient(ending, 'admin');
   const watch = caller.stream(core, 'WatchConfigMaps', { namespace: 'default', maxDelayMs: 60_000 });

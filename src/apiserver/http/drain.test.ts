@@ -36,7 +36,7 @@ test('drain: requests are served, each HTTP/1.1 response closes its connection, 
   agent.destroy();
 });
 
-test("drain: closes a load balancer's health check connection immediately", async () => {
+test("drain: closes a load balancer's idle health check connection, but not another client's connection", async () => {
   await harness.pki.ensure('lb', loadBalancerCertificate('lb'));
   const endsOf = async (as: string) => {
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });

@@ -34,7 +34,7 @@ test('constrained impersonation needs permission for both the identity and the r
   await expect(actAs('ann', [], 'GET', '/metrics')).rejects.toThrow('cannot impersonate resource');
 });
 
-test('the user-info mode never allows impersonating nodes, service accounts or privileged groups, regardless of the role', async () => {
+test('the user-info mode rejects nodes, service accounts, privileged groups and extra keys without a domain, even with a wildcard role', async () => {
   const actAs = await deputy('user-info', { resources: ['*'] });
   await actAs('ann', ['Impersonate-Group', 'team', 'Impersonate-Extra-a.test%2Fscope', 'x']);
   for (const user of ['system:node:n1', agent]) await expect(actAs(user)).rejects.toThrow('is forbidden');

@@ -41,7 +41,7 @@ test('a list that exceeds the whole budget runs alone', async () => {
   expect([...begun.keys()]).toEqual(['a', 'huge', 'b']);
 });
 
-test('a cancelled list lets the next one start', async () => {
+test('cancelling a waiting list rejects it with 429 and lets the next list start', async () => {
   const { ask, begun, refused } = asker(new ListMemory(100));
   const gone = new AbortController();
   await ask('a', 60);

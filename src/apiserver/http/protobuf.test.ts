@@ -22,7 +22,7 @@ async function get(path: string, accept = protobuf) {
   return { ...answer, type: String(answer.headers['content-type']) };
 }
 
-test('objects and lists, whole and as metadata, are the same in protobuf as in JSON', async () => {
+test('an object and a list in protobuf match their JSON, and both can be requested as metadata only', async () => {
   for (const name of ['pb-a', 'pb-b']) await http.call('POST', configMaps, { body: configMap(name, { k: 'ü' }) });
   const json = (await http.call('GET', `${configMaps}/pb-a`)).body;
   const one = await get(`${configMaps}/pb-a`, `${protobuf},application/json`);

@@ -44,7 +44,7 @@ async function created(name: string, data: Record<string, string> = {}, labels?:
   return answer.body;
 }
 
-test('create, get, update, patch and delete an object', async () => {
+test('creates, gets, updates, patches and deletes an object', async () => {
   const name = fresh();
   const object = await created(name, { a: '1' });
   expect((await http.call('GET', `${configMaps}/${name}`)).body).toEqual(object);
@@ -94,7 +94,7 @@ test('apply creates with 201, reports conflicts, supports force and records the 
   ]);
 });
 
-test('a client without a certificate is anonymous and forbidden, and a certificate of another CA gets a 401', async () => {
+test('a client without a certificate is anonymous and may not list pods, and an unknown token or a certificate from another CA gets a 401', async () => {
   expect((await http.call('GET', '/api/v1/pods', { as: 'none' })).body).toMatchObject({
     code: 403,
     message:
@@ -134,7 +134,7 @@ test("a forbidden request gets a 403 with Kubernetes' message", async () => {
   expect((await http.call('GET', '/version', { as: 'eve' })).status).toBe(200);
 });
 
-test('malformed JSON is a 400, an oversized body a 413, an unknown type a 415 and an invalid object a 422', async () => {
+test('malformed JSON gets a 400, an oversized body a 413, an unsupported content type a 415 and an invalid object a 422', async () => {
   const post = (body: unknown, headers = {}) => http.call('POST', configMaps, { body, headers });
   expect((await post('{"kind":')).body).toMatchObject({ code: 400, reason: 'BadRequest' });
   const large = await post(configMap('large', { a: 'x'.repeat(5 * 1024 * 1024) }));
@@ -228,7 +228,7 @@ test('compresses large responses for clients that accept gzip', async () => {
   expect(JSON.parse(gunzipSync(Buffer.concat(chunks)).toString()).data.a).toHaveLength(300_000);
 });
 
-test('dryRun writes nothing', async () => {
+test('a create with dryRun=All stores nothing, and another dryRun value gets a 400', async () => {
   const name = fresh();
   const answer = await http.call('POST', `${configMaps}?dryRun=All`, { body: configMap(name) });
   expect(answer.status).toBe(201);
@@ -364,12 +364,12 @@ test('/statusz returns text by default, and a Statusz object if the client reque
   expect((await http.call('GET', '/statusz', { as: 'eve' })).status).toBe(403);
 });
 
-test('an idle HTTP/1.1 connection is kept for 90 s', async () => {
+test('an HTTP/1.1 response announces a keep-alive timeout of 90 s', async () => {
   const { headers } = await http.call('GET', '/version', { headers: { connection: 'keep-alive' } });
   expect(headers['keep-alive']).toBe('timeout=90');
 });
 
-test('a client can close its watch and then its session', async () => {
+test('HTTP/2: a client can close its watch stream and then its session', async () => {
   const session = connectHttp2(
     `https://127.0.0.1:${http.server.port}`,
     http.tlsOf('admin') as SecureClientSessionOptions,
@@ -397,7 +397,7 @@ test('serves plain and aggregated discovery, and responds with 304 to a matching
   expect((await http.call('GET', '/apis/nope')).status).toBe(404);
 });
 
-test('the OpenAPI v3 index links to the document of each group version', async () => {
+test('the OpenAPI v3 index links to the document for apps/v1, which has an ETag', async () => {
   const index = await http.call('GET', '/openapi/v3');
   const url = index.body.paths['apis/apps/v1'].serverRelativeURL;
   const document = await http.call('GET', url);
@@ -505,7 +505,7 @@ test('HTTP/2: serves many concurrent requests on one connection', async () => {
   session.close();
 });
 
-test('garbage and incomplete handshakes do not affect other clients', async () => {
+test('a plaintext request and an incomplete TLS handshake do not affect other clients', async () => {
   const garbage = connectTcp(http.server.port, '127.0.0.1');
   garbage.on('error', () => undefined);
   garbage.write('GET / HTTP/1.1\r\n\r\n');
@@ -534,12 +534,12 @@ test('a timeout in the URL must be a duration', async () => {
   expect(await Promise.all(['32s', '1m30s', '0', '', 'soon'].map(statusOf))).toEqual([200, 200, 200, 200, 400]);
 });
 
-test('a header that is too large is refused', async () => {
+test('a request with an oversized header gets a 400', async () => {
   const refused = http.call('GET', '/version', { headers: { x: 'a'.repeat(100_000) } });
   expect((await refused).status).toBe(400);
 });
 
-test('log and exec without a streaming proxy are a 503, and exec of a pod that does not exist a 404', async () => {
+test('log and exec get a 503 without a streaming proxy, and exec gets a 404 for a missing pod, a 403 without permission and a 400 without an upgrade', async () => {
   const name = fresh();
   await http.call('POST', '/api/v1/namespaces/default/pods', { body: pod(name, 'n1') });
   const pods = `/api/v1/namespaces/default/pods`;
@@ -553,7 +553,7 @@ test('log and exec without a streaming proxy are a 503, and exec of a pod that d
   expect((await http.call('POST', `${pods}/${name}/exec`, { as: 'eve' })).status).toBe(403);
 });
 
-test('close ends watches and refuses new requests', async () => {
+test('closing the server ends an open watch, and later requests fail', async () => {
   const other = await startHttpHarness();
   const events = other.watch(`${configMaps}?watch=true&resourceVersion=${other.store.revision}`);
   const next = events.next();

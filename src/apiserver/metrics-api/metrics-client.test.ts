@@ -43,7 +43,7 @@ it('queries the first available version and passes on its responses and errors',
   await expect(client.get(group, 'c')).rejects.toThrow(`${group} responded with status 502 and an unexpected body`);
 });
 
-it('fails immediately if no metrics API is registered or available', async () => {
+it('fails without sending a request if the metrics API is not registered or not available', async () => {
   const group = 'external.metrics.k8s.io';
   await expect(clientOf([]).client.get(group, 'a')).rejects.toThrow(`no external metrics API (${group}) registered`);
   const { client, asked } = clientOf([remote(group, 'v1beta1', false)]);

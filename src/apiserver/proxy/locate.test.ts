@@ -9,7 +9,7 @@ test.each([
   ['a:80', { scheme: 'http', name: 'a', port: '80' }],
   ['https:a:web', { scheme: 'https', name: 'a', port: 'web' }],
   ['https:a:', { scheme: 'https', name: 'a', port: '' }],
-])('parseProxyName reads %s', (text, expected) => {
+])('parseProxyName parses %s', (text, expected) => {
   expect(parseProxyName(text, 'pod')).toEqual(expected);
 });
 
@@ -17,7 +17,7 @@ test.each(['', ':80', 'ftp:a:21', 'a:b:c:d'])('parseProxyName refuses %j', (text
   expect(() => parseProxyName(text, 'service')).toThrow(`invalid service request "${text}"`);
 });
 
-test('podAddress takes the first declared port unless one is named', () => {
+test('podAddress uses the first declared port unless the request gives a port, and rejects a pod without an IP', () => {
   const pod: Pod = {
     metadata: { name: 'p', namespace: 'ns' },
     spec: { nodeName: 'n', containers: [{ name: 'a' }, { name: 'b', ports: [{ containerPort: 8080 }] }] },
@@ -29,7 +29,7 @@ test('podAddress takes the first declared port unless one is named', () => {
   expect(() => podAddress({ ...pod, status: {} }, parseProxyName('p', 'pod'))).toThrow('address not allowed');
 });
 
-test('serviceAddress takes a ready endpoint of the port, by name or number', () => {
+test('serviceAddress picks a ready endpoint for a port name or number, and fails for an unknown port or without endpoints', () => {
   const service: Service = {
     metadata: { name: 's' },
     spec: {
@@ -61,7 +61,7 @@ test('serviceAddress takes a ready endpoint of the port, by name or number', () 
   expect(() => serviceAddress(service, 'web', [], 0)).toThrow('no endpoints available for service "s"');
 });
 
-test("nodeAddress recognizes the agent's port", () => {
+test("nodeAddress returns no port for the default or the agent's port, and keeps any other port", () => {
   const node = {
     status: {
       addresses: [{ type: 'InternalIP', address: '10.1.0.1' }],

@@ -205,7 +205,7 @@ test('an unreachable pod is a 503 that names the dial error', async () => {
   expect(answer.body.message).toContain('error trying to reach service: dial tcp 127.0.0.1:1');
 });
 
-test("authorizes the request's verb on the proxy subresource", async () => {
+test('a POST without the create permission on pods/proxy gets a 403', async () => {
   const answer = await h.call('POST', `${root}/pods/p/proxy/x`, { as: 'eve', body: '{}' });
   expect([answer.status, answer.body.message]).toEqual([
     403,
@@ -243,7 +243,7 @@ test.each([
   expect((await h.call('GET', `${root}/services/s:web/proxy/x`)).status).toBe(503);
 });
 
-test("refuses a pod or node whose address is loopback, and authorizes a request to a node's agent", async () => {
+test("refuses a pod or node with a loopback address, and passes a request for a node's agent to authorizeAgentCall", async () => {
   const status = { podIP: '127.0.0.1', podIPs: [{ ip: '127.0.0.1' }] };
   await h.client.patch(resources.pods, { namespace: 'default', name: 'p' }, 'merge', { status }, 'status');
   for (const [name, type, address] of [

@@ -218,12 +218,12 @@ describe('logs over WebSocket', () => {
     expect(await messages(['base64.binary.k8s.io'])).toEqual({ protocol: 'base64.binary.k8s.io', messages: text });
   });
 
-  test('in another subprotocol are a BadRequest', async () => {
+  test('fail with BadRequest if the client offers only an unsupported subprotocol', async () => {
     await once(new WebSocket(`${frontUrl}/log`, ['v5.channel.k8s.io']), 'error');
     expect(await frontFailure).toMatchObject({ reason: 'BadRequest' });
   });
 
-  test('that the agent refuses are refused before the upgrade', async () => {
+  test('fail before the upgrade if the agent returns an error', async () => {
     answer = (_call, response) =>
       response.writeHead(400).end(JSON.stringify(new ApiError('BadRequest', 'waiting to start').toStatus()));
     await once(new WebSocket(`${frontUrl}/log`), 'error');
@@ -302,7 +302,7 @@ describe('upgrades', () => {
       },
     }).end();
 
-  test('relay bytes both ways, and forward only the headers that the agent needs', async () => {
+  test("relay bytes both ways, and do not forward the client's Authorization header", async () => {
     upgraded = (socket) => {
       socket.write(
         'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: SPDY/3.1\r\nX-Stream-Protocol-Version: v4.channel.k8s.io\r\n\r\nearly ',

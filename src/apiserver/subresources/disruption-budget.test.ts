@@ -48,7 +48,7 @@ test('judgeEviction rejects a pod that two budgets select', () => {
   expect(() => judgeEviction(pod('Running', true), [budget(), budget()])).toThrow('more than one PodDisruptionBudget');
 });
 
-test('spend uses one disruption, records the pod, and sets the condition when none is left', () => {
+test('spend uses one disruption, records the pod, and sets DisruptionAllowed to False when no disruption is left', () => {
   const spent = spend(budget({ disruptedPods: { q: now } }), 'p', now);
   expect(spent.status).toMatchObject({
     disruptionsAllowed: 0,

@@ -19,11 +19,11 @@ test.each([
   [`ff-${traceId}-${spanId}-01`, undefined],
   [`00-${'0'.repeat(32)}-${spanId}-01`, undefined],
   ['nonsense', undefined],
-])('parseTraceParent reads %s', (header, expected) => {
+])('parseTraceParent returns the expected result for %s', (header, expected) => {
   expect(parseTraceParent(header)).toEqual(expected);
 });
 
-test('exports a span only for requests in a sampled trace', async () => {
+test('with the default sampling rate, exports a span only for a request in a sampled trace', async () => {
   let tracer: Tracer | undefined;
   const late = { begin: (...args: Parameters<Tracer['begin']>) => tracer?.begin(...args) } as Tracer;
   const h = await startHttpHarness({ tracer: late });
