@@ -159,7 +159,7 @@ class LocalClient implements ApiClient {
 
   async update<T extends TypedObject>(resource: GroupVersionResource, object: T, subresource?: string): Promise<T> {
     const { name, namespace } = object.metadata ?? {};
-    if (!name) throw new ApiError('BadRequest', `an update of ${resource.resource} needs metadata.name`);
+    if (!name) throw new ApiError('BadRequest', `an update of ${resource.resource} requires metadata.name`);
     const target = { resource, subresource, namespace, name };
     if (subresource === 'scale') {
       return (await this.#api.updateScale(this.#context, target, { object }, this.#write)) as TypedObject as T;

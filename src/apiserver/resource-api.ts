@@ -103,7 +103,8 @@ export interface ResourceApiOptions extends OptionalKinds {
 
 const catchUpTimeoutMs = 1_000;
 
-const noServices: ConnectService = () => Promise.reject(new Error('Services cannot be reached from this server'));
+const noServices: ConnectService = () =>
+  Promise.reject(new Error('this server is not configured to connect to Services'));
 
 export class ResourceApi {
   readonly #core: ApiCore;

@@ -20,13 +20,23 @@ export function fromStoreError(error: unknown): unknown {
         options,
       );
     case 'fenced':
-      return new ApiError('Conflict', `the writer's term is over: ${error.message}`, undefined, options);
+      return new ApiError(
+        'Conflict',
+        `the write was rejected, because it came from a leader whose Raft term is over: ${error.message}`,
+        undefined,
+        options,
+      );
     case 'slow':
-      return new ApiError('Expired', 'the watch was too slow and has been closed', undefined, options);
+      return new ApiError(
+        'Expired',
+        'the watch was closed, because its client fell too far behind',
+        undefined,
+        options,
+      );
     case 'unavailable':
       return new ApiError(
         'ServiceUnavailable',
-        `nothing was written: ${error.message}`,
+        `the store did not carry out the operation: ${error.message}`,
         { retryAfterSeconds },
         options,
       );
@@ -40,7 +50,7 @@ export function fromStoreError(error: unknown): unknown {
     case 'no-space':
       return new ApiError(
         'ServiceUnavailable',
-        `nothing was written, the store's space is used up: ${error.message}`,
+        `nothing was written, because the store's space is used up: ${error.message}`,
         { retryAfterSeconds },
         options,
       );

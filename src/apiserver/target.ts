@@ -32,7 +32,7 @@ export function findDefinition(core: ApiCore, target: Target): ResourceDefinitio
   // Names become parts of keys: a slash would reach into another namespace.
   for (const part of [target.namespace, target.name]) {
     const problem = part === undefined ? undefined : validPathSegment(part);
-    if (problem) throw new ApiError('BadRequest', `${JSON.stringify(part)} cannot be a name: ${problem}`);
+    if (problem) throw new ApiError('BadRequest', `invalid name or namespace ${JSON.stringify(part)}: ${problem}`);
   }
   return definition;
 }

@@ -14,7 +14,7 @@ import { askForUpgrade, readHead, type Upgrade } from './upgraded.ts';
 
 const maxPort = 65_535;
 const protocol = 'portforward.k8s.io';
-const broken = 'the connection to the pod broke';
+const broken = 'the connection to the pod was lost';
 
 /**
  * Resolves when the pod has closed the connection, or the client has disconnected.
@@ -25,7 +25,7 @@ export async function forwardPort(method: Method, call: Call, upgrade: Upgrade):
   const inputs = messagesOf(call.body);
   const first = await inputs.next();
   const start = first.done ? undefined : fromBinary(PortInputSchema, first.value).input;
-  if (start?.case !== 'start') throw new ApiError('BadRequest', 'the first message has to be `start`');
+  if (start?.case !== 'start') throw new ApiError('BadRequest', 'the first message of the stream must be `start`');
   const session = await connect(method, start.value, call, upgrade);
   call.begin();
   const close = () => session.destroy();

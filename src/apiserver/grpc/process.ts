@@ -33,7 +33,7 @@ export async function runProcess(method: Method, call: Call, upgrade: Upgrade): 
   const inputs = messagesOf(call.body);
   const first = await inputs.next();
   const start = first.done ? undefined : fromBinary(ProcessInputSchema, first.value).input;
-  if (start?.case !== 'start') throw new ApiError('BadRequest', 'the first message has to be `start`');
+  if (start?.case !== 'start') throw new ApiError('BadRequest', 'the first message of the stream must be `start`');
   const socket = await connect(call, urlOf(method, start.value), upgrade);
   call.begin();
   const close = () => socket.terminate();
@@ -105,7 +105,7 @@ function takeOutput(socket: WebSocket, call: Call): Promise<Status> {
         call.write(toBinary(ProcessOutputSchema, message)).then(() => socket.resume(), reject);
       }
     });
-    socket.once('close', () => reject(new ApiError('ServiceUnavailable', 'the connection to the container broke')));
+    socket.once('close', () => reject(new ApiError('ServiceUnavailable', 'the connection to the container was lost')));
   });
 }
 

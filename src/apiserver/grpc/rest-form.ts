@@ -56,9 +56,9 @@ export function checkHeaders({ verb, name }: Method, headers: WriteHeaders): voi
   if (verb === 'get' || verb === 'list' || verb === 'watch' || verb === 'log') return;
   headerSwitch('force', headers.force);
   if (asksForDryRun(headers) && (verb === 'process' || verb === 'port'))
-    throw new ApiError('BadRequest', `dry-run: not supported by ${name}`);
+    throw new ApiError('BadRequest', `the dry-run header is not supported by ${name}`);
   if (headers['zero-fields'] !== undefined && verb !== 'apply')
-    throw new ApiError('BadRequest', `zero-fields: not supported by ${name}, only by Apply calls`);
+    throw new ApiError('BadRequest', `the zero-fields header is supported only by Apply methods, not by ${name}`);
 }
 
 /**

@@ -121,7 +121,7 @@ export class StandardServices {
     const { service } = fromBinary(HealthCheckRequestSchema, await readMessage(call.body));
     await this.#options.authorize(call, '/readyz');
     if (this.#watches >= maxWatches)
-      throw new ApiError('TooManyRequests', `at most ${maxWatches} health watches are allowed`);
+      throw new ApiError('TooManyRequests', `too many health watches: at most ${maxWatches} can be open at once`);
     const known = this.#names.has(service);
     this.#watches++;
     try {

@@ -30,7 +30,7 @@ function setZero(definition: string, object: JsonObject, path: string): void {
     if (!field) throw invalid(`unknown field ${JSON.stringify(segment)}`);
     if (position === segments.length - 1) {
       if (field.map || field.repeated || index !== undefined || !Object.hasOwn(zeroValues, field.type))
-        throw invalid('not a boolean, number or string');
+        throw invalid('the field is not a boolean, number or string');
       parent[field.jsonName] ??= zeroValues[field.type];
       return;
     }
@@ -39,7 +39,7 @@ function setZero(definition: string, object: JsonObject, path: string): void {
     if (!field.repeated) parent[field.jsonName] ??= {};
     const value = parent[field.jsonName];
     const child = field.repeated ? (value as unknown[] | undefined)?.[Number(index)] : value;
-    if (!isRecord(child)) throw invalid(`the object has no ${segment}`);
+    if (!isRecord(child)) throw invalid(`the object does not contain ${segment}`);
     message = field.type;
     parent = child;
   }

@@ -36,7 +36,7 @@ const compress = promisify(gzip);
  * The abort reason that all exchanges share. Creating an error with a stack trace for each request would dominate the
  * cost of ending the request.
  */
-const over = new DOMException('the exchange is over', 'AbortError');
+const over = new DOMException('the response has ended or the client has disconnected', 'AbortError');
 
 type Headers = Record<string, string | string[]>;
 

@@ -102,10 +102,7 @@ export async function handleResource(
     case 'portforward':
       if (!options.api.definition(named)?.subresources.some((one) => one.name === subresource)) break;
       await options.api.authorize(exchange.context, named, 'create');
-      throw new ApiError(
-        'BadRequest',
-        'you must specify at least 1 of stdin, stdout, stderr, and upgrade the connection',
-      );
+      throw new ApiError('BadRequest', 'this subresource requires a connection upgrade to WebSocket or SPDY');
     default:
   }
   throw resourceNotServed();
@@ -240,7 +237,7 @@ async function handleLog(
 ): Promise<void> {
   if (verb !== 'get') throw methodNotAllowed(target.resource, verb);
   const { pod } = await podForStream(options, exchange, target, 'get', exchange.query);
-  if (!options.streaming) throw new ApiError('ServiceUnavailable', 'pod streams are not available on this server');
+  if (!options.streaming) throw new ApiError('ServiceUnavailable', 'this server is not configured to serve pod logs');
   await options.streaming.handleLog(exchange.context, pod, exchange.request, exchange.response);
 }
 
@@ -273,7 +270,8 @@ export async function proxyFor(
   await api.authorize(context, target, verb);
   const connect = connectOptions(target.resource.resource, 'proxy', new URLSearchParams(), rest);
   if (connect) await api.connect(context, target, connect.object, connect.kind);
-  if (!proxy) throw new ApiError('ServiceUnavailable', 'the proxy is not available on this server');
+  if (!proxy)
+    throw new ApiError('ServiceUnavailable', 'this server is not configured to proxy to pods, services or nodes');
   return proxy;
 }
 

@@ -272,7 +272,9 @@ class HttpsApiServer implements ApiServer {
     const all = [this.#server, ...this.#acceptors];
     for (const server of all) {
       server.maxConnections = Math.ceil(maxConnections / all.length);
-      server.on('error', (error) => this.#options.logger.error({ err: error }, 'API server socket failed'));
+      server.on('error', (error) =>
+        this.#options.logger.error({ err: error }, 'a listening socket of the API server reported an error'),
+      );
     }
   }
 
@@ -380,7 +382,7 @@ class HttpsApiServer implements ApiServer {
     this.#requests.upgrade(request, socket, head).catch((error) => {
       const told = fromStoreError(error);
       if (told instanceof ApiError) return refuseUpgrade(socket, told);
-      this.#options.logger.error({ err: error, url: request.url }, 'upgrade failed unexpectedly');
+      this.#options.logger.error({ err: error, url: request.url }, 'a connection upgrade failed unexpectedly');
       socket.destroy();
     });
   }

@@ -50,7 +50,11 @@ export async function handleUpgrade(
   const verb = subresource === 'log' ? 'get' : 'create';
   const target = { resource, subresource, namespace, name };
   const { pod } = await podForStream(options, { context }, target, verb, url.searchParams);
-  if (!options.streaming) throw new ApiError('ServiceUnavailable', 'pod streams are not available on this server');
+  if (!options.streaming)
+    throw new ApiError(
+      'ServiceUnavailable',
+      'this server is not configured to serve log, exec, attach or portforward requests',
+    );
   await starting?.();
   if (subresource === 'log') return options.streaming.handleLogUpgrade(context, pod, request, socket, head);
   await options.streaming.handleUpgrade(context, pod, subresource as UpgradeSubresource, request, socket, head);

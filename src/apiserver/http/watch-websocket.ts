@@ -26,7 +26,10 @@ export async function watchOverWebSocket(
 ): Promise<void> {
   const { request, socket, head } = upgrade;
   if (request.headers.upgrade?.toLowerCase() !== 'websocket') {
-    throw new ApiError('BadRequest', `cannot upgrade to "${request.headers.upgrade ?? ''}": watches need websocket`);
+    throw new ApiError(
+      'BadRequest',
+      `cannot upgrade to "${request.headers.upgrade ?? ''}": a watch can only be upgraded to a WebSocket`,
+    );
   }
   const accepted = negotiate(request.headers.accept, false);
   const signal = context.signal ? AbortSignal.any([context.signal, closing]) : closing;

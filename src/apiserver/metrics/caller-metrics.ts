@@ -14,7 +14,7 @@ const requests = metrics.counter({
 });
 const certificateLife = metrics.histogram({
   name: 'apiserver_client_certificate_expiration_seconds',
-  help: 'Time until the certificate that came with a request expires.',
+  help: 'Time until the client certificate of a request expires.',
   buckets: [
     ...[0, hour / 2, hour, 2 * hour, 6 * hour, 12 * hour],
     ...[1, 2, 4, 7, 30, 90, 180, 360].map((days) => days * day),

@@ -26,14 +26,14 @@ const duration = metrics.histogram({
 });
 const ownDuration = metrics.histogram({
   name: 'apiserver_request_sli_duration_seconds',
-  help: 'Request duration, excluding the time spent waiting for a seat or for webhooks.',
+  help: 'Request duration, excluding the time spent in priority and fairness queues or waiting for webhooks.',
   labels: [...labels, 'dry_run'],
   buckets: secondsBuckets,
   isNative: true,
 });
 const terminations = metrics.counter({
   name: 'apiserver_request_terminations_total',
-  help: 'Requests refused because there were too many.',
+  help: 'Requests rejected with 429 by the in-flight limit or by priority and fairness.',
   labels: ['component', 'code'],
 });
 const deprecated = metrics.gauge({

@@ -45,7 +45,7 @@ export class HttpsEndpoint {
   constructor({ url, caFile, certFile, keyFile, tokenFile }: EndpointConfig) {
     this.#url = new URL(url);
     if (this.#url.protocol !== 'https:')
-      throw new EndpointError(`"${url}" is not an https URL: nothing is sent in plain text`);
+      throw new EndpointError(`"${url}" is not an https URL, and unencrypted connections are not allowed`);
     this.#tokenFile = tokenFile;
     this.#client = new OutgoingClient({
       ...(caFile && { ca: readFileSync(caFile) }),
@@ -97,7 +97,7 @@ export class HttpsEndpoint {
     try {
       return JSON.parse(text);
     } catch (cause) {
-      throw new EndpointError(`the response of ${url.origin} is not valid JSON`, { cause });
+      throw new EndpointError(`the response from ${url.origin} is not valid JSON`, { cause });
     }
   }
 

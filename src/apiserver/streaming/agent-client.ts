@@ -91,7 +91,7 @@ export class AgentClient {
       } as ConnectionOptions);
       socket.setKeepAlive(true, keepAliveMs);
       const timer = setTimeout(
-        () => socket.destroy(new Error(`no connection within ${connectTimeoutMs} ms`)),
+        () => socket.destroy(new Error(`the connection attempt timed out after ${connectTimeoutMs} ms`)),
         connectTimeoutMs,
       );
       const fail = (error: Error) => {
@@ -128,7 +128,9 @@ export class AgentClient {
       ...this.#certificates.current,
       checkServerIdentity: (host, certificate) => {
         if (certificate.subject.CN !== `system:node:${endpoint.nodeName}`) {
-          return new Error(`certificate belongs to "${certificate.subject.CN}", not to node "${endpoint.nodeName}"`);
+          return new Error(
+            `the certificate belongs to "${certificate.subject.CN}", not to node "${endpoint.nodeName}"`,
+          );
         }
         return checkServerIdentity(host, certificate);
       },
@@ -142,7 +144,7 @@ export class AgentClient {
  */
 function startTimeout(outgoing: ReturnType<typeof request>, reject: (error: Error) => void): void {
   const timer = setTimeout(
-    () => outgoing.destroy(new Error(`no connection within ${connectTimeoutMs} ms`)),
+    () => outgoing.destroy(new Error(`the connection attempt timed out after ${connectTimeoutMs} ms`)),
     connectTimeoutMs,
   );
   outgoing.on('socket', (socket) => {

@@ -16,7 +16,10 @@ const maxMessageBytes = 64 * 1024;
 /** @throws ApiError BadRequest, before writing, if the request is not a supported WebSocket handshake */
 export function chooseLogProtocol(request: IncomingMessage): string {
   if (request.headers.upgrade?.toLowerCase() !== 'websocket') {
-    throw new ApiError('BadRequest', `cannot upgrade to "${request.headers.upgrade ?? ''}": logs need websocket`);
+    throw new ApiError(
+      'BadRequest',
+      `cannot upgrade to "${request.headers.upgrade ?? ''}": a log request can only be upgraded to a WebSocket`,
+    );
   }
   const offered = (request.headers['sec-websocket-protocol'] ?? '').split(',').map((one) => one.trim());
   const chosen = ['', binaryProtocol, base64Protocol].find((one) => offered.includes(one));

@@ -52,7 +52,7 @@ export async function requestToken(
   const definition = resolve(core, target, 'create');
   await authorize(core, context, target, 'create');
   const request = decodeObject(core, tokenRequestKind, body, context) as KubernetesObject & TokenRequest;
-  if (!tokens) throw new ApiError('ServiceUnavailable', 'this server has no key to sign tokens with');
+  if (!tokens) throw new ApiError('ServiceUnavailable', 'this server has no key for signing service account tokens');
   if (request.metadata?.name && request.metadata.name !== target.name)
     throw new ApiError('BadRequest', 'name in URL does not match name in TokenRequest object');
   const { audiences = [], expirationSeconds = defaultSeconds, boundObjectRef } = request.spec ?? {};

@@ -97,10 +97,13 @@ export class Tracer {
     try {
       await this.#endpoint.call('POST', exportRequest(spans, this.#resource), timeoutMs);
     } catch (error) {
-      this.#logger.warn({ error: String(error), spans: spans.length }, 'traces could not be sent');
+      this.#logger.warn(
+        { error: String(error), spans: spans.length },
+        'spans could not be sent to the trace collector',
+      );
     }
     if (this.#dropped > 0)
-      this.#logger.warn({ spans: this.#dropped }, 'spans were dropped, because the buffer was full');
+      this.#logger.warn({ spans: this.#dropped }, 'trace spans were dropped, because the export buffer was full');
     this.#dropped = 0;
   }
 
