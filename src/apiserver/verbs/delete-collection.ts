@@ -41,7 +41,7 @@ export async function deleteCollection(
   return listed;
 }
 
-/** Rewords the store's refusal of one deletion. Its "nothing was written" does not hold for the other deletions. */
+/** Rewords the store's refusal of one deletion, which would wrongly suggest that no object was deleted. */
 function asPartialFailure(error: unknown): unknown {
   if (!(error instanceof ApiError && error.reason === 'ServiceUnavailable' && error.cause instanceof StoreError))
     return error;
