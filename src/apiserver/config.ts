@@ -19,7 +19,7 @@ export interface ApiServerConfig extends OptionalKinds {
   readonly admission?: AdmissionConfig | undefined;
   /** Pods' default tokens stay valid for a year instead of an hour. Default true. */
   readonly extendServiceAccountTokens?: boolean | undefined;
-  /** Authenticators in addition to certificates and service account tokens. */
+  /** Anonymous access, and authenticators in addition to certificates, service account tokens and bootstrap tokens. */
   readonly authentication?: {
     /** What callers without credentials may do. Default `rbac`. */
     readonly anonymous?: AnonymousAccess | undefined;

@@ -127,7 +127,8 @@ function markDeleted(
 
 function applyPropagation(definition: ResourceDefinition, object: KubernetesObject, request: DeleteRequest): void {
   const meta = metaOf(object);
-  // A finalizer on the object overrides the kind's default, so a repeated request does not end a foreground deletion.
+  // A `foregroundDeletion` finalizer overrides a kind's default of orphaning, so a repeated request does not cancel a
+  // foreground deletion.
   const orphans = definition.orphansByDefault && !meta.finalizers?.includes(foregroundFinalizer);
   const policy = propagationPolicy(request) ?? (orphans ? 'Orphan' : undefined);
   if (policy === undefined) return;

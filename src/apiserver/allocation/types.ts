@@ -8,7 +8,7 @@ export interface Allocator {
    * transaction. `old` is absent for a creation, and `object` for a deletion. It is called again after each failed
    * transaction.
    *
-   * @throws ApiError Invalid, or InternalError if the range is exhausted
+   * @throws ApiError Invalid or InternalError if a value cannot be allocated
    */
   plan(object: KubernetesObject | undefined, old: KubernetesObject | undefined): TransactionPart;
 }

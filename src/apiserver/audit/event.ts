@@ -92,7 +92,7 @@ function statusOf({ code, status }: AuditOutcome): object {
   return { metadata: {}, status: 'Failure', message, reason, ...(details && { details }), code };
 }
 
-/** Removes managed fields if the policy omits them. */
+/** Returns the object, without its managed fields if `omitManagedFields` is set. */
 function shown(object: unknown, omitManagedFields: boolean): unknown {
   if (!omitManagedFields || object === null || typeof object !== 'object') return object;
   const { items } = object as { items?: unknown };

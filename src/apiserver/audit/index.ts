@@ -142,8 +142,8 @@ export class AuditTrail {
   }
 
   /**
-   * Like `started`, but also flushes the event, because a session such as exec may stay open until the master loses
-   * power. Resolves when the event is on disk, or after `maxFlushWaitMs`.
+   * Like `started`, but also flushes the event, so that a power loss during a long session such as exec does not erase
+   * the record of its start. Resolves when the event is on disk, or after `maxFlushWaitMs`.
    */
   async opened(code: number): Promise<void> {
     this.annotate('authorization.k8s.io/decision', 'allow');
@@ -152,7 +152,7 @@ export class AuditTrail {
   }
 
   end(code: number): void {
-    // A request that fails authentication is never authorized.
+    // A request that fails authentication never reaches the authorizer, so it has no decision to record.
     if (code !== 401) this.annotate('authorization.k8s.io/decision', code === 403 ? 'forbid' : 'allow');
     this.#write('ResponseComplete', this.#outcome(code));
   }

@@ -14,7 +14,7 @@ export interface AuditWebhookConfig extends EndpointConfig {
   readonly maxWaitMs?: number | undefined;
 }
 
-/** The defaults of kube-apiserver's `--audit-webhook-batch-*` flags. */
+/** The batch size, wait and buffer size are the defaults of kube-apiserver's `--audit-webhook-batch-*` flags. */
 const defaultBatchSize = 400;
 const defaultWaitMs = 30_000;
 const maxBuffered = 10_000;

@@ -33,7 +33,8 @@ export function authenticationConfig({ clientCaPem, requestHeader }: Authenticat
 /** @throws ApiError */
 export async function keepAuthenticationInfo(client: ApiClient, info: AuthenticationInfo, now: Date): Promise<void> {
   await keep(client, 'extension-apiserver-authentication', authenticationConfig(info), true);
-  // The date on which tracking of tokens in Secrets began. A cleaner of unused tokens waits for a year from this date.
+  // The date on which the server began to track the use of legacy (Secret-based) tokens. Kubernetes cleans up unused
+  // tokens no earlier than a year after this date.
   const since = now.toISOString().slice(0, 10);
   await keep(client, 'kube-apiserver-legacy-service-account-token-tracking', { since }, false);
 }

@@ -15,7 +15,10 @@ import { decodeLean, recordOf } from '../object-record.ts';
 const volumes = { group: '', version: 'v1', resource: 'persistentvolumes' } as const;
 const attachments = { group: 'storage.k8s.io', version: 'v1', resource: 'volumeattachments' } as const;
 
-/** Whether a pod that was assigned to the node matches. Mirror pods do not count: the node creates those itself. */
+/**
+ * Whether any pod in `namespace` that is assigned to the node satisfies `matches`. Mirror pods do not count, because
+ * the node creates those itself.
+ */
 export function hasPod(
   store: Pick<Store, 'range'>,
   namespace: string,

@@ -28,7 +28,7 @@ interface Served {
   readonly ended: AbortController;
 }
 
-/** Keyed by CRD name. See `check` of {@link defineCustomKinds}. */
+/** Additional checks for custom resources, keyed by CRD name. See `check` of {@link defineCustomKinds}. */
 export type CustomChecks = Readonly<Record<string, CheckObject>>;
 
 export interface CustomRegistryOptions {

@@ -24,7 +24,7 @@ const maxPods = 100;
 /** A node's capacity and use of one resource, in cores, bytes or pods. */
 export interface Room {
   readonly of: number;
-  /** The amount that pods request. Absent if the user may not list pods. */
+  /** The amount that pods request. Absent if the user may not list the pods of all namespaces. */
   readonly requested?: number | undefined;
   /** Absent if there is no measurement. */
   readonly used?: number | undefined;
@@ -214,7 +214,7 @@ function remembered(read: (text: string) => number): (amount: string | number | 
   };
 }
 
-/** A Running pod is unhealthy if a container is waiting, for example to be restarted. */
+/** Whether the pod has succeeded, or is Running and has no container that is waiting, for example to be restarted. */
 function isWell({ status }: Pod): boolean {
   if (status?.phase === 'Succeeded') return true;
   return status?.phase === 'Running' && !status.containerStatuses?.some(({ state }) => state?.waiting);

@@ -122,7 +122,7 @@ export class CipherList {
   }
 }
 
-/** Returns the prefix up to the key name, such as `k8s:enc:aescbc:v1:key1:`. */
+/** Returns the prefix up to the key name, such as `k8s:enc:aescbc:v1:key1:`, or `no encryption` for plaintext. */
 export function describePrefix(value: Uint8Array): string {
   const text = Buffer.from(value.subarray(0, 200)).toString('latin1');
   return /^k8s:enc:[^:]*:[^:]*:[^:]*:/.exec(text)?.[0] ?? 'no encryption';

@@ -30,8 +30,8 @@ export function decodeExportedKeys(value: Uint8Array): ExportedKeys | undefined 
 const advice = 'Run "trimast backup keys FILE" on a master, and keep the old file for the older backups';
 
 /**
- * Returns a warning if the keys file that the user exported could not decrypt a backup in a restore. `lastBackupAt` is
- * the time of the newest scheduled backup.
+ * Returns a warning if the keys file that the user exported could not decrypt a backup in a restore, or if a needed
+ * export is not recorded. `lastBackupAt` is the time of the newest scheduled backup.
  */
 export function exportWarning(
   record: DataKeysRecord,

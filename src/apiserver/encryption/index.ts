@@ -169,8 +169,8 @@ export class Encryption {
   }
 
   /**
-   * Returns a warning if the exported keys could not decrypt a backup in a restore. `lastBackupAt` is the time of the
-   * newest scheduled backup.
+   * Returns a warning if the exported keys could not decrypt a backup in a restore, or if a needed export is not
+   * recorded. `lastBackupAt` is the time of the newest scheduled backup.
    */
   exportWarning(lastBackupAt?: string): string | undefined {
     const { record } = this.#ring;

@@ -21,7 +21,7 @@ export interface KeepCurrentOptions extends Omit<RewriteOptions, 'fenceTerm' | '
   readonly onChange: (listener: () => void) => void;
 }
 
-/** The interval between full scans when idle. The shorter one below applies while work remains. */
+/** The interval between full scans when idle. `busyMs` applies while work remains, and `failedMs` after an error. */
 const idleMs = 10 * 60_000;
 const busyMs = 2_000;
 const failedMs = 30_000;

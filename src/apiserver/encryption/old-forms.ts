@@ -76,7 +76,9 @@ function lastReplaced(raw: ObjectStore, kinds: EncryptedKinds): Promise<number> 
   return promise;
 }
 
-/** Calls `forget` with the log index of each marker, one call at a time. Returns a function that stops watching. */
+/**
+ * Calls `forget` whenever the marker's log index increases, one call at a time. Returns a function that stops watching.
+ */
 export function followOldForms(
   store: ObjectStore,
   forget: (index: number) => Promise<void>,

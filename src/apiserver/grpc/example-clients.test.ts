@@ -23,7 +23,7 @@ import { pod } from '../testing/test-api.ts';
 
 const examples = join(import.meta.dirname, '../../../examples/typed-grpc');
 const namespace = 'default';
-/** Go and Maven, if enabled, must download their dependencies first. */
+/** The timeout is long because Go and Maven, if enabled, must download their dependencies first. */
 const timeout = 20 * 60_000;
 
 const streaming: StreamingProxy = {

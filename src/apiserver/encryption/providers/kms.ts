@@ -104,7 +104,8 @@ export class KmsCipher implements Cipher {
   }
 
   /**
-   * Has the plugin decrypt the value's seed or key. Returns undefined if it is already cached.
+   * Sends the value's encrypted seed or key to the plugin for decryption. Returns undefined if the result is already
+   * cached.
    *
    * @throws Error if the plugin fails
    */
