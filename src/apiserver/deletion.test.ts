@@ -44,7 +44,7 @@ test('a running grace period can be shortened but not extended', async () => {
   });
 });
 
-test('a second delete changes nothing', async () => {
+test('deleting a pod again during its grace period writes nothing', async () => {
   const { client, store } = await boundPod();
   await client.delete(resources.pods, key);
   const before = store.revision;
@@ -71,7 +71,7 @@ test('a namespace stays Terminating until /finalize removes its spec finalizers'
   );
 });
 
-test('system namespaces cannot be deleted', async () => {
+test('the namespace "default" cannot be deleted', async () => {
   const { client } = await createTestApi();
   await expect(client.delete(resources.namespaces, { name: 'default' })).rejects.toThrow('may not be deleted');
 });

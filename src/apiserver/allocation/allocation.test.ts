@@ -98,7 +98,7 @@ describe('a reservation that another Service has taken over', () => {
   it.each([
     ['deleted', () => test.client.delete(services, { namespace: 'default', name: 'a' })],
     ['changed', () => test.client.update(services, service('a', { type: 'ExternalName', externalName: 'x.y' }))],
-  ])('stays when its former holder is %s', async (_, release) => {
+  ])('is kept when its former holder is %s', async (_, release) => {
     await create('a', spec);
     await test.client.delete(addresses, { name: '10.0.0.9' });
     await test.store.transact({ compare: [], success: [{ type: 'delete', key: nodePortKey(30_080) }] });
@@ -111,7 +111,7 @@ describe('a reservation that another Service has taken over', () => {
 });
 
 describe('repairs', () => {
-  it("reserves a Service's missing allocations and releases orphaned ones", async () => {
+  it("reserves a Service's unreserved address and releases an orphaned node port", async () => {
     const { spec } = await create('a', { type: 'NodePort' });
     await test.client.delete(addresses, { name: spec!.clusterIP! });
     const [lost] = await repairs(test.store, 0);

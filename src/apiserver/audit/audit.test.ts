@@ -105,7 +105,7 @@ test('the audit level depends on the authenticated caller, not on the impersonat
   expect(complete).toMatchObject({ user: { username: 'kubernetes-admin' }, impersonatedUser: { username: 'quiet' } });
 });
 
-test('exec, attach and port forwarding are written to the log file before the node is contacted', async () => {
+test('exec, attach and port forwarding are recorded in the log file before the node is contacted', async () => {
   const path = join(folder, 'streams', 'audit.log');
   const logged: string[] = [];
   const handleUpgrade = async () => {

@@ -42,7 +42,7 @@ test('the log continues after another program has moved the file', async () => {
   expect(logged().sort()).toEqual([1, 2]);
 });
 
-test('rotation deletes only its own rotated files, not other files with similar names', async () => {
+test('rotation does not delete other files with similar names', async () => {
   const { directory, log, write, logged } = setUp({ maxBackups: 1 });
   for (const name of ['audit-1.log', 'audit-master-2.log']) writeFileSync(join(directory, name), '{"n":0}');
   await write(1);

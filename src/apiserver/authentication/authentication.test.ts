@@ -153,7 +153,7 @@ test('the OIDC discovery documents publish the token verification keys', async (
   expect(JSON.parse(keys.text).keys).toMatchObject([{ kid, kty: 'EC', use: 'sig' }]);
 });
 
-test('after a key rotation, the first key signs and all keys verify', () => {
+test('after a key rotation, a new key signs and the old key still verifies', () => {
   const pem = () =>
     generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
   const [old, young] = [pem(), pem()];

@@ -8,13 +8,16 @@ test.each([
   ['health', '/version', false],
   ['health', '/readyz', true],
   ['health', '/readyzzz', false],
-] as const)('with anonymous: %s, %s is open: %s', async (anonymous, path, isOpen) => {
-  const { api } = await createTestApi({ anonymous, policy: true });
-  expect((await api.authorizer.authorize({ user: anonymousUser, verb: 'get', path })).allowed).toBe(isOpen);
-  const authenticate = () => api.authenticator.requireCredentials(anonymousUser, () => path);
-  if (isOpen) authenticate();
-  else expect(authenticate).toThrow('Unauthorized');
-});
+] as const)(
+  'with anonymous access set to "%s", a caller without credentials may get %s: %s',
+  async (anonymous, path, isOpen) => {
+    const { api } = await createTestApi({ anonymous, policy: true });
+    expect((await api.authorizer.authorize({ user: anonymousUser, verb: 'get', path })).allowed).toBe(isOpen);
+    const authenticate = () => api.authenticator.requireCredentials(anonymousUser, () => path);
+    if (isOpen) authenticate();
+    else expect(authenticate).toThrow('Unauthorized');
+  },
+);
 
 test.each([
   [true, 365 * 24 * 3_600],

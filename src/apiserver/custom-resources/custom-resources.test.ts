@@ -84,7 +84,7 @@ it('supports the status and scale subresources, and tracks the generation', asyn
   expect(await client.get(things, key)).toMatchObject({ spec: { count: 5 }, metadata: { generation: 2 } });
 });
 
-it('all versions serve the same object, and a later schema change applies on read', async () => {
+it('both versions serve the same object, and a later schema change applies on read', async () => {
   const api = await createTestApi();
   const { client } = api;
   const definition = definitionOf(specOf({ count }));
@@ -104,7 +104,7 @@ it('all versions serve the same object, and a later schema change applies on rea
   expect((await client.list<KubernetesObject>(things)).items[0]?.spec).toEqual({ count: 5, late: 'x' });
 });
 
-it("mutating policies use a custom resource's schema, in any request version", async () => {
+it('mutating policies use the schema of the custom resource version that they match, also for a request in another version', async () => {
   const api = await createTestApi({ policy: true, mutatingAdmissionPolicies: true });
   const definition = definitionOf(specOf({ count, list: { type: 'array', items: { type: 'string' } } }));
   definition.spec.versions.push(versionOf('v2', specOf({ count })));
@@ -153,7 +153,7 @@ it('enforces CEL validation rules, including transition rules', async () => {
   await expect(shrink).rejects.toThrow('spec: Invalid value: there were 5');
 });
 
-it('field selectors match the fields of the served version', async () => {
+it("lists and watches can select by a CRD's selectable fields, including defaulted values", async () => {
   const api = await createTestApi();
   const { client } = api;
   await serve(api, definitionOf(specOf({ count }), { selectableFields: [{ jsonPath: '.spec.count' }] }));
@@ -191,7 +191,7 @@ it('server-side apply merges map-type lists and tracks field ownership', async (
   await expect(apply('two', [{ k: 'a', v: 3 }])).rejects.toSatisfy((error) => isReason(error, 'Conflict'));
 });
 
-it('a conversion webhook may change no metadata except labels and annotations', async () => {
+it('a conversion webhook may change labels but not the name, and invalid responses are rejected', async () => {
   const definition = definitionOf(specOf({ count }));
   definition.spec.conversion = {
     strategy: 'Webhook',

@@ -77,7 +77,7 @@ test('text in the embedded data cannot close its script element', () => {
   expect(JSON.parse(json!)).toEqual({ hostile });
 });
 
-test('signing in with a token sets an HttpOnly cookie, and signing out invalidates every copy of it', async () => {
+test('signing in with a token sets an HttpOnly cookie, which the server no longer accepts after signing out', async () => {
   const token = await tokenOf('robot');
   const { headers } = await signIn({ token });
   expect(headers['set-cookie']![0]).toMatch(
@@ -154,7 +154,7 @@ test('ignores the cookie for other origins, other ports of the same host and nav
   expect((await session(cookie)).status).toBe(200);
 });
 
-test('the session lists the namespaces where the user has a role, even if the user may not list namespaces', async () => {
+test('the session lists the namespaces where the user has a RoleBinding, even if the user may not list namespaces', async () => {
   const token = await tokenOf('visitor');
   const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'view' };
   const subjects = [{ kind: 'ServiceAccount', name: 'visitor', namespace: 'default' }];

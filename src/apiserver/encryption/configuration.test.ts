@@ -22,21 +22,18 @@ describe("kube-apiserver's encryption providers", () => {
     ['aescbc', '', 'secrets'],
     ['aesgcm', 'apps', 'deployments'],
     ['secretbox', 'batch', 'jobs'],
-  ])(
-    '%s decrypts both the values that kube-apiserver wrote and those that it wrote itself',
-    (provider, group, resource) => {
-      const ciphers = ciphersFor(file('configuration.yaml'), group, resource);
-      const key = kubernetes.key!;
-      const open = (value: Uint8Array) => Buffer.from(ciphers.open(value, key)).toString();
-      const theirs = Buffer.from(kubernetes[provider]!, 'base64');
-      expect(open(theirs)).toBe(kubernetes.plain);
-      expect(ciphers.isCurrent(theirs)).toBe(true);
-      const ours = ciphers.seal(Buffer.from(kubernetes.plain!), key);
-      expect(Buffer.from(ours).toString('latin1', 0, 20)).toBe(theirs.toString('latin1', 0, 20));
-      expect(open(ours)).toBe(kubernetes.plain);
-      expect(() => open(theirs.subarray(0, -1))).toThrow('cannot be decrypted');
-    },
-  );
+  ])('%s decrypts values that kube-apiserver encrypted, as well as its own', (provider, group, resource) => {
+    const ciphers = ciphersFor(file('configuration.yaml'), group, resource);
+    const key = kubernetes.key!;
+    const open = (value: Uint8Array) => Buffer.from(ciphers.open(value, key)).toString();
+    const theirs = Buffer.from(kubernetes[provider]!, 'base64');
+    expect(open(theirs)).toBe(kubernetes.plain);
+    expect(ciphers.isCurrent(theirs)).toBe(true);
+    const ours = ciphers.seal(Buffer.from(kubernetes.plain!), key);
+    expect(Buffer.from(ours).toString('latin1', 0, 20)).toBe(theirs.toString('latin1', 0, 20));
+    expect(open(ours)).toBe(kubernetes.plain);
+    expect(() => open(theirs.subarray(0, -1))).toThrow('cannot be decrypted');
+  });
 
   it('the first provider encrypts new values, and values of the other providers are readable but stale', () => {
     const second = file('configuration.yaml').replace('- aescbc', '- identity: {}\n      - aescbc');

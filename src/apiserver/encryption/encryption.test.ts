@@ -69,7 +69,7 @@ async function createCluster({ mayWrite = true } = {}) {
 const encoded = Buffer.from(text).toString('base64');
 
 describe('Encryption', () => {
-  it('encrypts Secrets in the log and the state, and leaves other kinds in plaintext', async () => {
+  it('encrypts Secrets in the log and the state, and leaves ConfigMaps in plaintext', async () => {
     const { client, stored, logged, read } = await createCluster();
     await client.create(resources.secrets, secret('s'));
     await client.create(resources.configMaps, configMap('c', { a: 'plain as day' }));
@@ -79,7 +79,7 @@ describe('Encryption', () => {
     expect(await read()).toBe(text);
   });
 
-  it('updates, patches, lists, watches and deletes as without encryption', async () => {
+  it('lets clients update, patch, list, watch and delete an encrypted Secret', async () => {
     const { client } = await createCluster();
     const events: string[] = [];
     const ending = new AbortController();
@@ -139,7 +139,7 @@ describe('Encryption', () => {
     expect(await read()).toBe(text);
   });
 
-  it('re-encrypts everything with a new key, and drops the old key once history no longer needs it', async () => {
+  it('re-encrypts a Secret after a rotation, then compacts the history and drops the old key', async () => {
     const { raw, encryption, open, client, lead, read, stored } = await createCluster();
     await client.create(resources.secrets, secret('s'));
     const before = (await encryption.status()).activeKey!;

@@ -121,8 +121,8 @@ describe('a change of the wrapping key', () => {
   });
 });
 
-describe('the exported keys', () => {
-  it('cause a warning after a rotation retires them, until the next export', async () => {
+describe('the warning about exported keys', () => {
+  it('appears after a rotation retires the exported keys, until the next export', async () => {
     const { giveAll, rotate, start } = await createCluster();
     await start('a').recordExport(idsOf(oldKey));
     expect(await rotate()).toBe('');
@@ -134,14 +134,14 @@ describe('the exported keys', () => {
     expect(start('b').exportWarning()).toBeUndefined();
   });
 
-  it('cause a warning after a key change if no export is recorded', async () => {
+  it('appears after a key change if no export is recorded', async () => {
     const { giveAll, rotate, start } = await createCluster();
     expect(start('a').exportWarning()).toBeUndefined();
     giveAll(newKey, oldKey);
     expect(await rotate()).toContain('backup keys');
   });
 
-  it('cause a warning if no export is recorded and a backup exists, unless an earlier version may have exported them', async () => {
+  it('appears if a backup exists and no export is recorded, unless an earlier version may have exported the keys', async () => {
     const { start, record } = await createCluster();
     const lastBackupAt = '2026-01-02T00:00:00Z';
     expect(start('a').exportWarning(lastBackupAt)).toMatch(/no export.*restored.*Unless you have/);
@@ -151,7 +151,7 @@ describe('the exported keys', () => {
     expect(start('a').exportWarning(lastBackupAt)).toBeUndefined();
   });
 
-  it('cause a warning if they were all first used after the newest backup', async () => {
+  it('appears if all exported keys were first used after the newest backup', async () => {
     const { giveAll, rotate, start, state, lead } = await createCluster();
     state.nowMs = Date.parse('2026-02-01T00:00:00Z');
     giveAll(newKey, oldKey);
@@ -164,7 +164,7 @@ describe('the exported keys', () => {
     expect(start('a').exportWarning('2026-01-31T00:00:00Z')).toBeUndefined();
   });
 
-  it('are read from a stored record of format 1', async () => {
+  it('states the export time from a stored record of format 1', async () => {
     const { store, start } = await createCluster();
     const value = Buffer.from('{"format":1,"exportedAt":"2025-05-05T05:05:05.000Z","keyIds":["0123456789abcdef"]}');
     await store.transact({ compare: [], success: [{ type: 'put', key: exportedKeysKey, value }] });

@@ -202,7 +202,7 @@ test('a full priority level borrows idle seats from other levels, and returns th
   expect(await seatsOfNodes()).toBe(before);
 });
 
-test('the leader restores the default objects and marks dangling schemas', async () => {
+test('the leader restores a deleted default priority level and marks a dangling FlowSchema', async () => {
   const { client } = api;
   await startKeepingConfig({ client, term: 1, signal: ended.signal }, fairness, clock, silentLogger);
   await client.delete(priorityLevels, { name: 'workload-low' });

@@ -138,7 +138,7 @@ test.each(['True', 'All', '1', 'ture', ''])(
   },
 );
 
-test('a list returns pages of one revision, and a watch continues from it', async () => {
+test("a list returns its items in pages, and a watch continues from the list's resourceVersion", async () => {
   for (const name of ['a', 'b', 'c'])
     await call('core.v1.CoreService', 'CreateConfigMap', {
       metadata: { name, namespace: 'default', labels: { of: 'list' } },
@@ -282,7 +282,7 @@ test('the reflection descriptors match the published .proto files', async () => 
   expect(byName(told)).toEqual(byName(files));
 });
 
-test('serves the standard reflection and health services, and keeps a health watch open', async () => {
+test('refuses reflection to anonymous callers but serves it to an administrator, and serves health checks anonymously', async () => {
   const { path, requestSerialize, responseDeserialize } = methodDefinition(
     ServerReflection.method.serverReflectionInfo,
   );
@@ -333,7 +333,7 @@ test('serves the standard reflection and health services, and keeps a health wat
   nobody.close();
 });
 
-test('rejects a malformed message and an unknown method with a clear error', async () => {
+test('rejects a malformed message with INVALID_ARGUMENT and an unknown method with UNIMPLEMENTED', async () => {
   const raw = (path: string, bytes: Buffer) =>
     new Promise((resolve, reject) =>
       client.makeUnaryRequest(

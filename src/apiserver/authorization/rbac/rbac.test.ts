@@ -135,7 +135,7 @@ test('uncovered lists each missing permission separately', () => {
   ).toEqual([{ verbs: ['get'], nonResourceURLs: ['/c'] }]);
 });
 
-test('default roles allow discovery for authenticated users, and only version and health for anonymous ones', async () => {
+test('default roles allow discovery for authenticated users but not for anonymous ones, who may get /version and /readyz', async () => {
   await putDefaults();
   expect(asks('ann', 'get', '/apis/apps/v1')).toBe(true);
   expect(asks('ann', 'get', '/metrics')).toBe(false);

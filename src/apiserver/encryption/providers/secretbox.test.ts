@@ -10,7 +10,7 @@ const stored = Buffer.from(
   'base64',
 );
 
-test('reads and writes the stored format, at any byte offset', () => {
+test('reads and writes the stored format, and reads unaligned buffers', () => {
   const unaligned = (bytes: Buffer) => Buffer.concat([Buffer.alloc(1), bytes]).subarray(1);
   expect(openBox(unaligned(key), unaligned(nonce), unaligned(stored))).toEqual(plain);
   expect(sealBox(key, nonce, plain)).toEqual(stored);
