@@ -28,12 +28,17 @@ const endpoint = {
     meaning: 'CA that verifies the server, PEM.',
   },
   certFile: { type: 'path', exists: true, meaning: 'Client certificate to present, PEM.' },
-  keyFile: { type: 'path', exists: true, meaning: 'Private key of the certificate, PEM.' },
+  keyFile: { type: 'path', exists: true, meaning: 'Private key of the client certificate, PEM.' },
   tokenFile: { type: 'path', exists: true, meaning: 'File with a bearer token to send.' },
 } satisfies FieldsOf<EndpointConfig>;
 
 const audit = {
-  policyFile: { type: 'path', exists: true, required: true, meaning: 'YAML of kind Policy, `audit.k8s.io/v1`.' },
+  policyFile: {
+    type: 'path',
+    exists: true,
+    required: true,
+    meaning: 'Audit policy: YAML of kind Policy, `audit.k8s.io/v1`.',
+  },
   log: {
     type: 'object',
     meaning: 'Writes events to a file as JSON lines.',
@@ -64,13 +69,13 @@ const oidc = {
     default: "the system's CAs",
     meaning: 'CA that verifies the server, PEM.',
   },
-  usernameClaim: { type: 'text', default: '`sub`', meaning: "The claim that is the user's name." },
+  usernameClaim: { type: 'text', default: '`sub`', meaning: 'Claim that holds the user name.' },
   usernamePrefix: {
     type: 'text',
     default: 'the issuer and `#`; nothing for the claim `email`',
     meaning: 'Prefix for user names; `-` for none.',
   },
-  groupsClaim: { type: 'text', meaning: "The claim with the user's groups." },
+  groupsClaim: { type: 'text', meaning: "Claim that holds the user's groups." },
   groupsPrefix: { type: 'text', meaning: 'Prefix for group names.' },
   requiredClaims: { type: 'map', of: text, meaning: 'Claims that must have these values.' },
   signingAlgorithms: { ...texts, default: '`["RS256"]`', meaning: 'Accepted signature algorithms.' },
@@ -101,12 +106,12 @@ export const apiServerFields = {
         type: 'path',
         exists: true,
         default: '`serviceAccountKeyFile`',
-        meaning: 'Keys that wrap the data keys: one per line, at least 32 characters. The same on all masters.',
+        meaning: 'Keys that wrap the data keys: one per line, at least 32 characters. Must match on all masters.',
       },
       configurationFile: {
         type: 'path',
         exists: true,
-        meaning: "Kubernetes' EncryptionConfiguration. A changed file is used at once.",
+        meaning: "Kubernetes' EncryptionConfiguration. Reloaded when the file changes.",
       },
     } satisfies FieldsOf<EncryptionConfig>,
   },
@@ -114,12 +119,12 @@ export const apiServerFields = {
     type: 'boolean',
     default: 'false',
     meaning:
-      'Also serves MutatingAdmissionPolicy and its binding as `v1beta1`; `v1` is always served. The same on all masters.',
+      'Also serves MutatingAdmissionPolicy and its binding as `v1beta1`; `v1` is always served. Must match on all masters.',
   },
   admission: {
     type: 'object',
     fields: admissionFields,
-    meaning: 'Optional [admission plugins](../security/hardening.md#admission). The same on all masters.',
+    meaning: 'Optional [admission plugins](../security/hardening.md#admission). Must match on all masters.',
   },
   extendServiceAccountTokens: {
     type: 'boolean',
@@ -178,7 +183,7 @@ export const apiServerFields = {
               type: 'text',
               values: ['first', 'last'],
               default: '`last`',
-              meaning: 'With `first` it runs before RBAC and can deny what RBAC allows.',
+              meaning: 'With `first`, the webhook runs before RBAC and can deny what RBAC allows.',
             },
             failurePolicy: {
               type: 'text',
@@ -187,8 +192,8 @@ export const apiServerFields = {
               meaning: 'The decision when the webhook fails.',
             },
             timeoutMs: { ...count, default: '3000', meaning: 'Request timeout.' },
-            authorizedSeconds: { ...count, default: '300', meaning: 'Cache lifetime of an allowed decision.' },
-            unauthorizedSeconds: { ...count, default: '30', meaning: 'Cache lifetime of a denied decision.' },
+            authorizedSeconds: { ...count, default: '300', meaning: 'How long a decision to allow is cached.' },
+            unauthorizedSeconds: { ...count, default: '30', meaning: 'How long any other decision is cached.' },
           } satisfies FieldsOf<AuthorizationWebhookConfig>,
         },
       },

@@ -83,7 +83,7 @@ export async function repairs(store: ObjectStore, nowMs: number): Promise<Repair
     const holder = objectKey(resources.services, namespace, name);
     const seen = store.get(holder);
     found.push({
-      reason: `${what} was reserved for Service ${who}, which does not have it`,
+      reason: `${what} was reserved for Service ${who}, which does not exist or does not use it`,
       transaction: {
         compare: [
           unchanged(item),

@@ -89,7 +89,7 @@ export class ServiceAllocator implements Allocator {
 
   #freeAddress(ranges: readonly AddressRange[], family: IpFamily): string {
     const mine = ranges.filter((range) => range.family === family);
-    if (mine.length === 0) throw internal(`failed to allocate a serviceIP: there is no ${family} ServiceCIDR`);
+    if (mine.length === 0) throw internal(`failed to allocate a serviceIP: there is no ready ${family} ServiceCIDR`);
     for (const range of mine) {
       const isFree = (offset: bigint): boolean => !this.#isTaken(addressAt(range, offset));
       const offset = pickFree(range.size, reservedAddresses(range.size), this.#options.random, isFree);

@@ -54,7 +54,7 @@ export function parsePolicy(text: string): Policy {
     throw new PolicyError(`the audit policy is not valid YAML: ${(cause as Error).message}`, { cause });
   }
   if (policy.kind !== 'Policy' || policy.apiVersion !== 'audit.k8s.io/v1') {
-    throw new PolicyError('the audit policy must be of kind Policy, apiVersion audit.k8s.io/v1');
+    throw new PolicyError('the audit policy must have "kind: Policy" and "apiVersion: audit.k8s.io/v1"');
   }
   if (!Array.isArray(policy.rules) || policy.rules.length === 0) {
     throw new PolicyError('the audit policy has no rules: nothing would be audited');
@@ -62,10 +62,14 @@ export function parsePolicy(text: string): Policy {
   policy.rules.forEach((rule: Rule, index) => {
     const where = `rules[${index}]`;
     if (!levels.includes(rule.level)) {
-      throw new PolicyError(`${where}.level is ${JSON.stringify(rule.level)}; expected one of ${levels.join(', ')}`);
+      throw new PolicyError(
+        `the audit policy is invalid: ${where}.level is ${JSON.stringify(rule.level)}; expected one of ${levels.join(', ')}`,
+      );
     }
     if (rule.nonResourceURLs?.length && (rule.resources?.length || rule.namespaces?.length)) {
-      throw new PolicyError(`${where}: nonResourceURLs cannot be combined with resources or namespaces`);
+      throw new PolicyError(
+        `the audit policy is invalid: in ${where}, nonResourceURLs cannot be combined with resources or namespaces`,
+      );
     }
     checkStages(rule.omitStages, `${where}.omitStages`);
   });
@@ -77,7 +81,7 @@ function checkStages(given: readonly string[] | undefined, where: string): void 
   const unknown = given?.find((stage) => !(stages as readonly string[]).includes(stage));
   if (unknown === undefined) return;
   throw new PolicyError(
-    `${where} contains the unknown stage ${JSON.stringify(unknown)}; expected one of ${stages.join(', ')}`,
+    `the audit policy is invalid: ${where} contains the unknown stage ${JSON.stringify(unknown)}; expected one of ${stages.join(', ')}`,
   );
 }
 

@@ -85,7 +85,10 @@ export class AuditWebhook implements AuditSink {
             continue;
           }
           auditErrors.with('webhook').add(items.length);
-          this.#logger.error({ error: String(error), events: items.length }, 'audit events could not be sent');
+          this.#logger.error(
+            { error: String(error), events: items.length },
+            'audit events could not be sent to the webhook and were dropped',
+          );
           break;
         }
       }

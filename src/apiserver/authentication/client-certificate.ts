@@ -43,7 +43,7 @@ export function certificateUser(peer: PeerCertificateSource): UserInfo | undefin
   if (!subject) return undefined;
   const name = subject.CN;
   if (problem !== undefined)
-    throw new ApiError('Unauthorized', `Unauthorized: this client is not accepted, ${problem}`);
+    throw new ApiError('Unauthorized', `Unauthorized: the client was rejected because ${problem}`);
   // A subject with several common names is ambiguous, so it is rejected.
   if (!authorized || typeof name !== 'string' || name === '') throw new ApiError('Unauthorized', 'Unauthorized');
   const organizations = subject.O === undefined ? [] : Array.isArray(subject.O) ? subject.O : [subject.O];

@@ -82,7 +82,7 @@ export class Authenticator {
     const user = bootstrapTokenUser(store, clock, token);
     if (user) {
       const common = audiences?.filter((audience) => audience === tokens?.issuer);
-      if (common?.length === 0) throw new TokenError('a bootstrap token is for the API server only');
+      if (common?.length === 0) throw new TokenError("a bootstrap token is valid only for the API server's audience");
       return { user, audiences: common ?? [] };
     }
     for (const other of others) {

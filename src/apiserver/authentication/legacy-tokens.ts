@@ -43,7 +43,7 @@ export function issueLegacyToken({ signing }: ServiceAccountKeys, request: Legac
 export function legacyUser(store: Pick<Store, 'get'>, claims: JWTPayload, token: string): UserInfo {
   const text = (name: string): string => {
     const value = claims[`${prefix}${name}`];
-    if (typeof value !== 'string' || value === '') throw new TokenError(`the token has no claim ${name}`);
+    if (typeof value !== 'string' || value === '') throw new TokenError(`the token has no "${name}" claim`);
     return value;
   };
   const namespace = text('namespace');
@@ -52,7 +52,7 @@ export function legacyUser(store: Pick<Store, 'get'>, claims: JWTPayload, token:
   const secret = read(store, resources.secrets, namespace, text('secret.name')) as Secret | undefined;
   const held = secret?.metadata?.deletionTimestamp ? undefined : secret?.data?.token;
   if (held === undefined || Buffer.from(held, 'base64').toString() !== token) {
-    throw new TokenError('the token has been invalidated: its Secret does not hold it any more');
+    throw new TokenError('the token has been invalidated: its Secret was deleted or no longer contains the token');
   }
   const account = read(store, resources.serviceAccounts, namespace, name);
   if (account?.metadata?.uid !== uid) {

@@ -123,7 +123,8 @@ function issuerOf(token: string): string | undefined {
 export function oidcUser(config: OidcConfig, claims: JWTPayload): UserInfo {
   const { usernameClaim = 'sub', groupsClaim, groupsPrefix = '', requiredClaims = {} } = config;
   for (const [name, value] of Object.entries(requiredClaims)) {
-    if (claims[name] !== value) throw new Error(`required claim ${name} is not ${JSON.stringify(value)}`);
+    if (claims[name] !== value)
+      throw new Error(`the required claim ${name} must have the value ${JSON.stringify(value)}`);
   }
   const name = claims[usernameClaim];
   if (typeof name !== 'string' || name === '')
@@ -131,7 +132,7 @@ export function oidcUser(config: OidcConfig, claims: JWTPayload): UserInfo {
   // If `email_verified` is present, only the boolean true counts as verified. Some providers send a string, and "false"
   // must not pass.
   if (usernameClaim === 'email' && (claims.email_verified ?? true) !== true)
-    throw new Error('the email is not verified');
+    throw new Error('the email address is not verified: the claim email_verified is not true');
   const given = groupsClaim === undefined ? [] : claims[groupsClaim];
   const groups = (Array.isArray(given) ? given : [given]).filter((one): one is string => typeof one === 'string');
   const defaultPrefix = usernameClaim === 'email' ? '' : `${config.issuer}#`;

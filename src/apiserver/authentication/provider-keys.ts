@@ -64,7 +64,9 @@ export class ProviderKeys {
       jwks_uri?: string;
     };
     if (described.issuer !== this.#issuer)
-      throw new Error(`the provider's discovery document names the issuer ${JSON.stringify(described.issuer)}`);
+      throw new Error(
+        `the issuer in the provider's discovery document (${JSON.stringify(described.issuer)}) differs from the configured issuer`,
+      );
     const url = new URL(described.jwks_uri ?? '');
     if (url.protocol !== 'https:') throw new Error("the provider's jwks_uri is not an https URL");
     this.#known = createLocalJWKSet((await this.#endpoint.call('GET', undefined, timeoutMs, url)) as JSONWebKeySet);

@@ -53,7 +53,7 @@ function describe(key: KeyObject, name: string): VerificationKey {
     .digest('base64url');
   if (publicKey.asymmetricKeyType === 'rsa') return { id, algorithm: 'RS256', publicKey };
   if (publicKey.asymmetricKeyDetails?.namedCurve === 'prime256v1') return { id, algorithm: 'ES256', publicKey };
-  throw new Error(`"${name}" holds a key of a kind that is not supported here: use RSA or P-256`);
+  throw new Error(`"${name}" holds a key of an unsupported type: use RSA or ECDSA P-256`);
 }
 
 /** Returns the public keys as a JSON Web Key Set (RFC 7517), for `/openid/v1/jwks`. */

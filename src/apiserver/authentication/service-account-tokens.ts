@@ -149,7 +149,8 @@ export class ServiceAccountTokens {
   async verify(token: string, audiences: readonly string[] = [this.#options.issuer]): Promise<VerifiedToken> {
     const claims = await this.#claimsOf(token);
     if (claims.iss === legacyIssuer) {
-      if (!audiences.includes(this.#options.issuer)) throw new TokenError('the token is for the API server only');
+      if (!audiences.includes(this.#options.issuer))
+        throw new TokenError("a legacy (Secret-based) token is valid only for the API server's audience");
       return { user: legacyUser(this.#options.store, claims, token), audiences: [this.#options.issuer] };
     }
     const nowSeconds = this.#options.clock.nowMs() / 1_000;
@@ -174,7 +175,7 @@ export class ServiceAccountTokens {
         token,
         ({ kid, alg }) => {
           const key = keys.verification.find((one) => one.id === kid && one.algorithm === alg);
-          if (!key) throw new TokenError('the token was signed with a key that is not known here');
+          if (!key) throw new TokenError("the token was not signed with any of this master's service account keys");
           return key.publicKey;
         },
         { issuer: [issuer, legacyIssuer], clockTolerance: clockToleranceSeconds, currentDate: new Date(clock.nowMs()) },
@@ -190,21 +191,22 @@ export class ServiceAccountTokens {
   /** @throws TokenError if the account or the bound object was deleted or recreated */
   #userOf(claims: Claims): UserInfo {
     const bound = claims['kubernetes.io'];
-    if (!bound?.namespace || !bound.serviceaccount?.name) throw new TokenError('the token names no service account');
+    if (!bound?.namespace || !bound.serviceaccount?.name)
+      throw new TokenError('the token does not identify a service account');
     const { namespace, serviceaccount, pod, secret, node } = bound;
     const account = this.#uidOf(resources.serviceAccounts, namespace, serviceaccount.name);
     if (account !== serviceaccount.uid) {
       throw new TokenError(`service account UID (${account ?? 'none'}) does not match claim (${serviceaccount.uid})`);
     }
     if (pod && this.#uidOf(resources.pods, namespace, pod.name) !== pod.uid) {
-      throw new TokenError('the pod that the token is bound to is gone');
+      throw new TokenError('the pod that the token is bound to no longer exists');
     }
     if (secret && this.#uidOf(resources.secrets, namespace, secret.name) !== secret.uid) {
-      throw new TokenError('the secret that the token is bound to is gone');
+      throw new TokenError('the Secret that the token is bound to no longer exists');
     }
     // In a pod's token the node is only informational. A token bound to a node is invalid once the node is deleted.
     if (node && !pod && this.#uidOf(resources.nodes, undefined, node.name) !== node.uid) {
-      throw new TokenError('the node that the token is bound to is gone');
+      throw new TokenError('the node that the token is bound to no longer exists');
     }
     const extra: Record<string, string[]> = {
       ...(claims.jti && { 'authentication.kubernetes.io/credential-id': [`JTI=${claims.jti}`] }),

@@ -134,7 +134,7 @@ export class Dashboard {
     if (session)
       throw new ApiError(
         'Forbidden',
-        'a session cannot create sign-in codes: authenticate with a certificate or a token',
+        'a dashboard session cannot create sign-in codes: authenticate with a certificate or a token',
       );
     const code = this.sessions.createCode(token === undefined ? { user } : { token });
     await exchange.sendJson(201, { code, expiresSeconds: codeMs / 1_000 });
@@ -178,7 +178,10 @@ export class Dashboard {
     const { namespace, service, from, port, protocol } = parse(await readBody(exchange.request));
     const { explainReach } = this.#options;
     if (!explainReach || !isText(namespace) || !isText(service))
-      throw new ApiError('BadRequest', 'the body must be {"namespace": "...", "service": "..."}');
+      throw new ApiError(
+        'BadRequest',
+        'the body must be a JSON object with the non-empty strings "namespace" and "service"',
+      );
     const more = { from: textOf(from), port: textOf(port), protocol: textOf(protocol) };
     await exchange.sendJson(200, await explainReach(user, { namespace, service, ...more }));
   }
@@ -239,7 +242,10 @@ function parse(body: Buffer): Record<string, unknown> {
 /** Prevents another site from signing its visitors in or out (CSRF). */
 function mustBeOwnPage({ request }: Exchange): void {
   if (isFromLocalProxy(request))
-    throw new ApiError('Forbidden', "there are no sessions behind kubectl proxy: it sends kubectl's own credentials");
+    throw new ApiError(
+      'Forbidden',
+      "you cannot sign in or out through kubectl proxy, which sends kubectl's own credentials",
+    );
   if (!isOwnPage(request.headers))
     throw new ApiError(
       'Forbidden',

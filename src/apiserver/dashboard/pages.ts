@@ -84,10 +84,11 @@ function ifPresent(read: () => string): string | undefined {
  * @throws ApiError
  */
 export async function sendPage(pages: BuiltPages | undefined, exchange: Exchange, path: string): Promise<void> {
-  if (!pages) throw new ApiError('NotFound', 'the dashboard could not be built when this master started: see its log');
+  if (!pages)
+    throw new ApiError('NotFound', "the dashboard could not be built when this master started: see the master's log");
   const name = path.startsWith(assets) ? path : 'index.html';
   const file = Object.hasOwn(pages.files, name) ? pages.files[name] : undefined;
-  if (!file) throw new ApiError('NotFound', `there is no /ui/${path}: reload the page`);
+  if (!file) throw new ApiError('NotFound', `/ui/${path} was not found: reload the page`);
   const encoding = encodingFor(exchange);
   const bytes = Buffer.from(encoding === 'br' ? file.brotli : file.gzip, 'base64');
   await exchange.send(200, file.type, encoding ? bytes : gunzipSync(bytes), {

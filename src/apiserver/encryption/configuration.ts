@@ -133,7 +133,7 @@ function checkOverlap(names: readonly string[], at: string): void {
 function providerOf(fields: Fields, at: string, kmsNames: Set<string>): Provider {
   const found = providerNames.filter((name) => fields[name] !== undefined);
   const [type] = found;
-  if (type === undefined) throw new Error(`${at}: one of ${providerNames.join(', ')} is expected`);
+  if (type === undefined) throw new Error(`${at} must set one of the providers ${providerNames.join(', ')}`);
   if (found.length > 1)
     throw new Error(
       `${at}: more than one provider specified in a single element, should split into different list elements`,
@@ -168,7 +168,7 @@ function kmsOf(fields: Fields, at: string, names: Set<string>): KmsProvider {
   if (names.has(name)) throw new Error(`${at}.name: duplicate KMS provider name ${name}, names must be unique`);
   names.add(name);
   if (typeof endpoint !== 'string' || !endpoint.startsWith('unix://'))
-    throw new Error(`${at}.endpoint must be unix:///PATH`);
+    throw new Error(`${at}.endpoint must have the form unix:///PATH`);
   if (cachesize !== undefined) throw new Error(`${at}.cachesize is not supported in v2`);
   const timeoutMs = timeout === undefined ? defaultKmsTimeoutMs : (parseDurationMs(String(timeout)) ?? 0);
   if (!(timeoutMs > 0)) throw new Error(`${at}.timeout should be a positive duration such as 3s`);
@@ -181,6 +181,6 @@ function fieldsOf(value: unknown, at: string): Fields {
 }
 
 function listOf(value: unknown, at: string): readonly unknown[] {
-  if (!Array.isArray(value) || value.length === 0) throw new Error(`${at}: at least one element is required`);
+  if (!Array.isArray(value) || value.length === 0) throw new Error(`${at} must be a list with at least one element`);
   return value;
 }

@@ -124,7 +124,7 @@ export function openDataKey({ id, sealed }: DataKeyEntry, opening: readonly Wrap
   const fitting = opening.find((key) => sealed[key.id] !== undefined);
   if (!fitting)
     throw new Error(
-      `data key ${id} was wrapped with another key (${Object.keys(sealed).join(', ')}) than those of this master (${opening.map((key) => key.id).join(', ')})`,
+      `data key ${id} was wrapped with keys that this master does not have (${Object.keys(sealed).join(', ')}); this master has ${opening.map((key) => key.id).join(', ')}`,
     );
   const bytes = Buffer.from(sealed[fitting.id]!, 'base64');
   const decipher = createDecipheriv('aes-256-gcm', fitting.key, bytes.subarray(0, nonceBytes));

@@ -27,7 +27,7 @@ export function decodeExportedKeys(value: Uint8Array): ExportedKeys | undefined 
   return record.format === 1 ? record : undefined;
 }
 
-const advice = 'Run "trimast backup keys FILE" on a master, and keep the old file for the older backups';
+const advice = 'Run "trimast backup keys FILE" on a master, and keep the old keys file for older backups';
 
 /**
  * Returns a warning if the keys file that the user exported could not decrypt a backup in a restore, or if a needed
@@ -47,12 +47,12 @@ export function exportWarning(
   // Earlier versions did not record exports, so a missing record does not prove that the user has no keys file.
   if (!exported)
     return record.retired?.length
-      ? `the encryption key was changed, so a keys file from before does not open new state backups. ${advice}`
+      ? `the encryption key was changed, so a keys file exported before the change cannot decrypt new state backups. ${advice}`
       : undefined;
   const { keyIds, exportedAt } = exported;
   const file = `the keys file exported at ${exportedAt}`;
   if (!record.keys.every(({ sealed }) => keyIds.some((id) => id in sealed)))
-    return `${file} does not open new state backups. ${advice}`;
+    return `${file} cannot decrypt new state backups. ${advice}`;
   if (lastBackupAt === undefined) return undefined;
   const wasInUse = (id: string) =>
     id in record.files && !(Date.parse(record.firstUsedAt?.[id] ?? '') > Date.parse(lastBackupAt));

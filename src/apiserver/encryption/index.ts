@@ -162,7 +162,9 @@ export class Encryption {
    */
   async recordExport(keyIds: readonly string[]): Promise<void> {
     if (keyIds.length === 0 || keyIds.length > maxExportedKeys || !keyIds.every((id) => /^[0-9a-f]{16}$/.test(id)))
-      throw new Error(`expected 1 to ${maxExportedKeys} IDs of wrapping keys`);
+      throw new Error(
+        `the request must list 1 to ${maxExportedKeys} wrapping key IDs, each of 16 lowercase hexadecimal digits`,
+      );
     const { store, clock } = this.#options;
     const value = encodeExportedKeys(keyIds, clock.nowMs());
     await store.transact({ compare: [], success: [{ type: 'put', key: exportedKeysKey, value }] });

@@ -68,7 +68,7 @@ export class KeyLearner {
       .catch((error: Error) =>
         this.#logger.error(
           { reason: error.message },
-          'could not get a key from a KMS plugin, so the objects that it encrypts cannot be decrypted',
+          'could not get a key from a KMS plugin, so objects encrypted with that key cannot be read',
         ),
       )
       .finally(() => this.#pending.delete(asked));

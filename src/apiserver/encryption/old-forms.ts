@@ -98,7 +98,7 @@ export function followOldForms(
         if (!ended)
           logger.warn(
             { reason: error.message },
-            "could not purge plaintext and values under old keys from this master's log",
+            "could not purge plaintext and values encrypted with old keys from this master's Raft log",
           );
       });
   };

@@ -43,9 +43,11 @@ export function planRotation(
     );
   if (wrapping.length === 1) return { wrapping };
   const reasons = lagging.map(({ name, keyIds }) =>
-    keyIds ? `${name} does not have the new key first` : `${name} does not answer or needs an upgrade`,
+    keyIds
+      ? `master ${name} does not list the new key first in its key file`
+      : `master ${name} does not respond or needs an upgrade`,
   );
-  const warning = `an older key still opens new backups, because ${reasons.join(', and ')}. Fix that, and rotate again`;
+  const warning = `an older key can still decrypt new backups, because ${reasons.join(', and ')}. Fix that, and rotate again`;
   return { wrapping, warning };
 }
 
@@ -54,5 +56,5 @@ export function olderKeyWarning(record: DataKeysRecord, firstId: string): string
   const active = record.keys.find(({ id }) => id === record.active);
   const others = Object.keys(active?.sealed ?? {}).filter((id) => id !== firstId);
   if (others.length === 0) return undefined;
-  return `a key other than the current one opens new backups (${others.join(', ')}). To end that, run "trimast encryption rotate"`;
+  return `new backups can also be decrypted with keys other than the current one (${others.join(', ')}). To prevent that, run "trimast encryption rotate"`;
 }

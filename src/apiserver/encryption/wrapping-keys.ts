@@ -53,10 +53,12 @@ export function wrappingKeysOf(text: string, name: string): WrappingKey[] {
   const short = lines.findIndex((line) => line.length < minSecretLength);
   if (lines.length === 0 || short >= 0) {
     const what =
-      lines.length === 0 ? 'it is empty' : `non-empty line ${short + 1} has only ${lines[short]!.length} characters`;
+      lines.length === 0
+        ? 'the file is empty'
+        : `non-empty line ${short + 1} has only ${lines[short]!.length} characters`;
     throw new Error(
       `"${name}" is not a valid key file: a private key (PEM) or lines of at least ${minSecretLength} characters are expected, but ${what}. ` +
-        'Make one with "openssl rand -base64 32"',
+        'Generate a key with "openssl rand -base64 32"',
     );
   }
   return lines.map((line) => derive(Buffer.from(line, 'utf8'), name));

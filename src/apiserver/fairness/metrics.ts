@@ -17,7 +17,7 @@ export const rejected = metrics.counter({
 });
 const inQueue = metrics.gauge({
   name: 'apiserver_current_inqueue_requests',
-  help: 'Requests that wait for a seat.',
+  help: 'Requests that are waiting in a priority and fairness queue.',
   labels: ['request_kind'],
 });
 export const readsInQueue = inQueue.with('readOnly');

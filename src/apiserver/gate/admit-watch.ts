@@ -15,7 +15,7 @@ export function admitWatch(serving: Serving | undefined): AbortSignal | undefine
   return serving?.watchSignal();
 }
 
-export function watchUnavailable(reason = 'this master was cut off from the others'): ApiError {
+export function watchUnavailable(reason = 'this master was cut off from the other masters'): ApiError {
   const message = `${reason}: resume the watch on another master, from the last resourceVersion`;
   return new ApiError('ServiceUnavailable', message, { retryAfterSeconds });
 }

@@ -42,7 +42,7 @@ async function* plainFrames(request: Readable, encoding: string): AsyncGenerator
     // Discards the rest of the request, so that a client that is still sending can finish and read the status.
     request.resume();
   }
-  if (bytes > 0) throw new ApiError('BadRequest', 'the last message is incomplete');
+  if (bytes > 0) throw new ApiError('BadRequest', 'the last request message is incomplete');
 }
 
 function frameBytes(start: Buffer): number {
@@ -53,11 +53,15 @@ function frameBytes(start: Buffer): number {
 
 async function decompress(message: Buffer, encoding: string): Promise<Buffer> {
   const run = decompressors.get(encoding);
-  if (!run) throw new ApiError('MethodNotAllowed', `grpc-encoding "${encoding}" is not one of ${acceptedEncodings}`);
+  if (!run)
+    throw new ApiError(
+      'MethodNotAllowed',
+      `grpc-encoding "${encoding}" is not supported: use one of ${acceptedEncodings}`,
+    );
   try {
     return await run(message, { maxOutputLength: maxMessageBytes });
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') throw tooLarge();
-    throw new ApiError('BadRequest', `the message is not valid ${encoding}`, undefined, { cause });
+    throw new ApiError('BadRequest', `the request message cannot be decompressed as ${encoding}`, undefined, { cause });
   }
 }

@@ -5,7 +5,9 @@ import type { ProtoWriter } from '../../lib/lean-grpc/index.ts';
 
 /** Converts an error that was thrown while reading a message into the ApiError for the client. */
 export function toldOf(error: unknown): ApiError {
-  return error instanceof ApiError ? error : new ApiError('BadRequest', `the message cannot be read: ${String(error)}`);
+  return error instanceof ApiError
+    ? error
+    : new ApiError('BadRequest', `the request message cannot be read: ${String(error)}`);
 }
 
 export function writeFailure(writer: ProtoWriter, field: number, error: ApiError): void {

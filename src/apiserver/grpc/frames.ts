@@ -85,7 +85,8 @@ export class MessageReader {
    * @throws ApiError if the last message is incomplete
    */
   end(): void {
-    if (this.#bytes + this.#passedOverBytes > 0) throw new ApiError('BadRequest', 'the last message is incomplete');
+    if (this.#bytes + this.#passedOverBytes > 0)
+      throw new ApiError('BadRequest', 'the last request message is incomplete');
   }
 }
 
@@ -126,16 +127,20 @@ export async function readMessage(request: Readable): Promise<Buffer> {
   });
   if (bytes > headBytes + maxMessageBytes) throw tooLarge();
   const whole = chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks);
-  if (whole.length === 0) throw new ApiError('BadRequest', 'the call needs one message, but has none');
+  if (whole.length === 0)
+    throw new ApiError('BadRequest', 'this method takes exactly one request message, but none was sent');
   if (whole[0] !== 0) throw compressed();
   if (whole.length < headBytes || whole.length < headBytes + whole.readUInt32BE(1))
-    throw new ApiError('BadRequest', 'the message is incomplete');
+    throw new ApiError('BadRequest', 'the request message is incomplete');
   if (whole.length > headBytes + whole.readUInt32BE(1))
-    throw new ApiError('BadRequest', 'the call needs one message, but has several');
+    throw new ApiError('BadRequest', 'this method takes exactly one request message, but several were sent');
   return whole.subarray(headBytes);
 }
 
 export const tooLarge = (): ApiError =>
-  new ApiError('RequestEntityTooLarge', `the request is larger than ${maxMessageBytes} bytes`);
+  new ApiError('RequestEntityTooLarge', `the request message is larger than the limit of ${maxMessageBytes} bytes`);
 const compressed = () =>
-  new ApiError('UnsupportedMediaType', 'the message is compressed, but grpc-encoding is not set');
+  new ApiError(
+    'UnsupportedMediaType',
+    'the request message is compressed, but grpc-encoding is missing or is "identity"',
+  );

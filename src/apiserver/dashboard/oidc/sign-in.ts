@@ -187,7 +187,7 @@ function checkConfig({ issuer, audiences, dashboard }: OidcConfig): void {
   const { clientId, addresses } = dashboard!;
   if (clientId !== undefined && !audiences.includes(clientId))
     throw new Error(
-      `OIDC issuer ${issuer}: dashboard.clientId must be one of the audiences, or its tokens are refused`,
+      `OIDC issuer ${issuer}: dashboard.clientId must be one of the audiences, or the dashboard's ID tokens would be rejected`,
     );
   const wrong = addresses.find((one) => URL.parse(one)?.protocol !== 'https:');
   if (wrong !== undefined)

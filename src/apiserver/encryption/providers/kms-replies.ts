@@ -21,10 +21,10 @@ export function encryptProblem(
   statusKeyId: string,
 ): string | undefined {
   if (keyId !== statusKeyId)
-    return `it encrypted with the key ${JSON.stringify(keyId)}, but its status names ${JSON.stringify(statusKeyId)}`;
+    return `it encrypted with the key ${JSON.stringify(keyId)}, but its status reports the key ${JSON.stringify(statusKeyId)}`;
   const entries = Object.entries(annotations);
   const wrong = entries.find(([name]) => !domainName.test(name));
-  if (wrong) return `its annotation ${JSON.stringify(wrong[0])} is not a fully qualified domain name`;
+  if (wrong) return `its annotation key ${JSON.stringify(wrong[0])} is not a fully qualified domain name`;
   const bytes = entries.reduce((sum, [name, value]) => sum + name.length + value.length, 0);
   if (bytes > maxAnnotationsBytes) return `its annotations have ${bytes} bytes; the limit is ${maxAnnotationsBytes}`;
   return sizeProblem('ciphertext', ciphertext.length, maxCiphertextBytes);

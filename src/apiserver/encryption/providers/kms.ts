@@ -153,7 +153,8 @@ export class KmsCipher implements Cipher {
       encryptedDekSourceType: EncryptedDekSourceType.HKDF_SHA256_XNONCE_AES_GCM_SEED,
     };
     // Verifies the round trip, because after a restart the values are readable only if the plugin returns this seed.
-    if (!seed.equals(await this.#decrypt(sealed))) throw this.#failure('it does not decrypt what it has encrypted');
+    if (!seed.equals(await this.#decrypt(sealed)))
+      throw this.#failure('decrypting its ciphertext did not return the original plaintext');
     this.#sources.set(nameOf(sealed), seed);
     this.#current = { seed, sealed, confirmedAtMs };
   }
