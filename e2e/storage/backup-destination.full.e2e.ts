@@ -151,12 +151,12 @@ test(
     await machines.get('n1').writeFile('/root/old.keys', await production.must('backup keys -'));
     const file = '/etc/trimast/pki/service-account.key';
     await machine.writeFile(file, createServiceAccountKey() + (await machine.readFile(file)));
-    expect((await production.run('encryption rotate')).text).toContain('does not open new state backups');
-    expect(await production.must('status')).toContain('does not open new state backups');
+    expect((await production.run('encryption rotate')).text).toContain('cannot decrypt new state backups');
+    expect(await production.must('status')).toContain('cannot decrypt new state backups');
     const keyCount = async () => JSON.parse(await production.must('encryption status -o json')).dataKeys.length;
     await waitFor('one data key', async () => (await keyCount()) === 1, 120_000);
     keysFile = await production.must('backup keys -');
-    expect(await production.must('status')).not.toContain('does not open');
+    expect(await production.must('status')).not.toContain('cannot decrypt');
     await production.must('backup create');
     const refused = await rehearsal.run(`init --from-backup ${place} --keys /root/old.keys --no-backup`);
     expect(refused).toEqual({ code: 1, text: expect.stringContaining('the key for them is missing') });

@@ -124,7 +124,9 @@ describe('repairs', () => {
       success: [{ type: 'put', key: '/registry/trimast/nodeports/30999', value: Buffer.from('default/gone') }],
     });
     const [stale] = await repairs(test.store, 0);
-    expect(stale!.reason).toBe('node port 30999 was reserved for Service default/gone, which does not have it');
+    expect(stale!.reason).toBe(
+      'node port 30999 was reserved for Service default/gone, which does not exist or does not use it',
+    );
     await test.store.transact(stale!.transaction);
     expect(await repairs(test.store, 0)).toEqual([]);
   });

@@ -38,7 +38,7 @@ test('rules can exclude users, add omitted stages and omit managed fields', () =
 
 test.each([
   ['rules: [', 'the audit policy is not valid YAML'],
-  ['kind: Pod', 'must be of kind Policy'],
+  ['kind: Pod', 'must have "kind: Policy"'],
   [head, 'has no rules'],
   [`${head}rules: [{level: Everything}]`, 'rules[0].level is "Everything"; expected one of None, Metadata'],
   [`${head}rules: [{level: None, nonResourceURLs: [/x], namespaces: [a]}]`, 'cannot be combined with resources'],

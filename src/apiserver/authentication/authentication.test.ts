@@ -190,7 +190,7 @@ test('a bootstrap token authenticates until it expires', async () => {
   };
   const api = 'https://kubernetes.default.svc.cluster.local';
   expect(await reviewFor('vault', api)).toMatchObject({ authenticated: true, audiences: [api] });
-  expect(await reviewFor('vault')).toMatchObject({ error: expect.stringContaining('API server only') });
+  expect(await reviewFor('vault')).toMatchObject({ error: expect.stringContaining('valid only for the API server') });
   expect((await whoAmI('aaaaaa.0123456789abcdeX')).used.status).toBe(401);
   expect((await whoAmI('bbbbbb.0123456789abcdef')).used.status).toBe(401);
 });

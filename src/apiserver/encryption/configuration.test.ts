@@ -66,11 +66,11 @@ describe('parseEncryptionConfiguration', () => {
   it.each([
     ['kind: Pod', 'must be of kind EncryptionConfiguration'],
     ['kind: Pod', 'but has kind Pod and apiVersion (none)'],
-    [head + rule('[]'), 'resources[0].resources: at least one'],
+    [head + rule('[]'), 'resources[0].resources must be a list with at least one'],
     [head + rule('["*"]'), "use '*.' to encrypt"],
     [head + rule('[secrets, "*."]'), 'overlapping resources'],
     [head + rule('["*.*"]') + rule('[secrets]'), '"secrets" is masked by the earlier rule "*.*"'],
-    [head + rule('[secrets]', '[{}]'), 'one of aesgcm'],
+    [head + rule('[secrets]', '[{}]'), 'one of the providers aesgcm'],
     [head + rule('[secrets]', '[{identity: {}, aescbc: {}}]'), 'more than one provider'],
     [
       head + rule('[secrets]', '[{aescbc: {keys: [{name: a, secret: c2hvcnQ=}]}}]'),

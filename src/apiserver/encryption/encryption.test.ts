@@ -213,7 +213,7 @@ describe('Encryption', () => {
     writeFileSync(join(dir, 'service-account.key'), createServiceAccountKey());
     const other = createLocalClient(new ResourceApi({ store: open().store }), { user: admin });
     await expect(other.get(resources.secrets, { namespace: 'default', name: 's' })).rejects.toThrow(
-      /cannot be decrypted: data key \w+ was wrapped with another key/,
+      /cannot be decrypted: data key \w+ was wrapped with keys that this master does not have/,
     );
   });
 });

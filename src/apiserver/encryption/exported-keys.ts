@@ -41,8 +41,8 @@ export function exportWarning(
   if (!exported && record.tracksExports && lastBackupAt !== undefined)
     return (
       'no export of the keys is recorded (a restored state does not record exports made after its backup), and the ' +
-      'Secrets in state backups cannot be read without them. Unless you have a current keys file, ' +
-      'run "trimast backup keys FILE" on a master, and keep the file off the hosts'
+      'Secrets in state backups cannot be read without the keys. Unless you have a current keys file, ' +
+      'run "trimast backup keys FILE" on a master, and store the file outside the cluster'
     );
   // Earlier versions did not record exports, so a missing record does not prove that the user has no keys file.
   if (!exported)
@@ -58,7 +58,7 @@ export function exportWarning(
     id in record.files && !(Date.parse(record.firstUsedAt?.[id] ?? '') > Date.parse(lastBackupAt));
   if (keyIds.some(wasInUse)) return undefined;
   return (
-    `${file} does not open the newest scheduled state backup, of ${lastBackupAt}. ` +
+    `${file} cannot decrypt the newest scheduled state backup, taken at ${lastBackupAt}. ` +
     'Keep the previous keys file, and run "trimast backup create"'
   );
 }

@@ -83,7 +83,7 @@ describe('a change of the wrapping key', () => {
   it('keeps the old key for a master that lacks the new one, and warns', async () => {
     const { give, rotate, start } = await createCluster();
     give('a', newKey, oldKey);
-    expect(await rotate()).toMatch(/older key still opens.*b does not have the new key first/);
+    expect(await rotate()).toMatch(/older key can still decrypt.*b does not list the new key first/);
     expect(start('b').problem).toBeUndefined();
     expect((await start('a').status()).warnings?.join()).toContain('encryption rotate');
   });
@@ -92,7 +92,7 @@ describe('a change of the wrapping key', () => {
     const { giveAll, state, rotate, opens } = await createCluster();
     giveAll(newKey, oldKey);
     state.isSecondUp = false;
-    expect(await rotate()).toMatch(/b does not answer/);
+    expect(await rotate()).toMatch(/b does not respond/);
     expect(opens(oldKey)).toBe(true);
     state.isSecondUp = true;
     await rotate();
@@ -105,7 +105,7 @@ describe('a change of the wrapping key', () => {
     const { give, rotate, record } = await createCluster();
     const before = record();
     give('a', thirdKey);
-    await expect(rotate()).rejects.toThrow('b could not read Secrets');
+    await expect(rotate()).rejects.toThrow('b would be unable to read Secrets');
     expect(record()).toEqual(before);
   });
 
@@ -128,8 +128,8 @@ describe('the warning about exported keys', () => {
     expect(await rotate()).toBe('');
     giveAll(newKey, oldKey);
     expect(start('b').exportWarning()).toBeUndefined();
-    expect(await rotate()).toMatch(/exported at 2026-01-01.* does not open new state backups.*backup keys/);
-    expect(start('b').exportWarning()).toContain('does not open new state backups');
+    expect(await rotate()).toMatch(/exported at 2026-01-01.* cannot decrypt new state backups.*backup keys/);
+    expect(start('b').exportWarning()).toContain('cannot decrypt new state backups');
     await start('a').recordExport(idsOf(newKey, oldKey));
     expect(start('b').exportWarning()).toBeUndefined();
   });

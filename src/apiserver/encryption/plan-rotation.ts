@@ -38,8 +38,8 @@ export function planRotation(
   const lockedOut = lagging.find(({ keyIds }) => keyIds && !wrapping.some(({ id }) => keyIds.includes(id)));
   if (lockedOut)
     throw new Error(
-      `the data key was not rotated: ${lockedOut.name} could not read Secrets afterwards, because it has none of ` +
-        `the keys in use in ${first.file}. Put the same keys on every master, the new one first`,
+      `the data key was not rotated: master ${lockedOut.name} would be unable to read Secrets, because it has ` +
+        `none of the keys in use in ${first.file}. Put the same keys on every master, the new one first`,
     );
   if (wrapping.length === 1) return { wrapping };
   const reasons = lagging.map(({ name, keyIds }) =>

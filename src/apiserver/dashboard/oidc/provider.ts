@@ -127,7 +127,7 @@ export class Provider {
       return await exchange({ [oauth.customFetch]: this.#fetch });
     } catch (error) {
       if (error instanceof oauth.ResponseBodyError)
-        throw refused(`${issuer} refuses: ${error.error_description ?? error.error}`);
+        throw refused(`${issuer} rejected the request: ${error.error_description ?? error.error}`);
       if (error instanceof oauth.WWWAuthenticateChallengeError)
         throw refused(`${issuer} rejected the client ID or secret`);
       throw unreachable(issuer, (error as Error).message, error);

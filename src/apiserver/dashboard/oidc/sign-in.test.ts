@@ -86,7 +86,7 @@ test('a single-use refresh token renews the session, even after the session has 
   for (const [name, value] of before) stale.jar.set(name, value);
   expect((await stale.ask('PUT', '/ui/session')).body).toMatchObject({
     code: 401,
-    message: `${issuer.url} refuses: wrong: invalid_grant`,
+    message: `${issuer.url} rejected the request: wrong: invalid_grant`,
   });
   issuer.claims.sub = 'another';
   expect((await ask('PUT', '/ui/session')).body.message).toContain('another user');

@@ -39,12 +39,12 @@ function cipherAt(endpoint: string): KmsCipher {
 test.each<[Faults, string]>([
   [{ status: { version: 'v9' } }, 'API version "v9"'],
   [{ status: { keyId: '' } }, 'empty key ID'],
-  [{ encrypt: { keyId: '' } }, 'its status names "k"'],
+  [{ encrypt: { keyId: '' } }, 'its status reports the key "k"'],
   [{ encrypt: { ciphertext: new Uint8Array() } }, 'empty ciphertext'],
   [{ encrypt: { ciphertext: new Uint8Array(1_025) } }, 'ciphertext has 1025 bytes'],
   [{ encrypt: { annotations: { plain: new Uint8Array() } } }, 'not a fully qualified domain name'],
   [{ decrypt: { plaintext: new Uint8Array() } }, 'empty plaintext'],
-  [{ decrypt: { plaintext: new Uint8Array(32) } }, 'does not decrypt what it has encrypted'],
+  [{ decrypt: { plaintext: new Uint8Array(32) } }, 'did not return the original plaintext'],
 ])('nothing is encrypted if the KMS plugin returns an invalid response (case %#)', async (faults, problem) => {
   const cipher = cipherAt(`unix://${await startPlugin(faults)}`);
   await expect(cipher.prepare()).rejects.toThrow(problem);
