@@ -127,7 +127,7 @@ export interface ApiClient {
   ): Promise<T>;
   delete(resource: GroupVersionResource, key: ObjectKey, options?: DeleteOptions): Promise<void>;
   deleteCollection(resource: GroupVersionResource, options: ListOptions & DeleteOptions): Promise<void>;
-  /** POST to `/binding`: assigns a pod to a node, once. */
+  /** Assigns a pod to a node with a POST to `/binding`. Fails if the pod already has a node. */
   bind(pod: ObjectKey & { readonly uid?: string | undefined }, nodeName: string): Promise<void>;
   /**
    * Deletes the pod with a POST to `/eviction`.

@@ -33,7 +33,9 @@ export interface QueueMetrics {
   end(): void;
 }
 
-/** Registers the queue's metrics. The queue's name is the `controller` or `part` binding of `logger`. */
+/**
+ * Registers the queue's metrics. The queue's name is the `controller` or `part` binding of `logger`, or else `unnamed`.
+ */
 export function observeQueue(queue: { readonly depth: number }, logger: Logger | undefined): QueueMetrics {
   const { controller, part } = (logger?.bindings?.() ?? {}) as { controller?: string; part?: string };
   const name = controller ?? part ?? 'unnamed';

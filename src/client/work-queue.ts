@@ -124,7 +124,7 @@ export class WorkQueue {
     this.#metrics = metrics;
   }
 
-  /** Discards all keys and timers. Pending `take` calls resolve to undefined. */
+  /** Discards all waiting and delayed keys. Pending `take` calls resolve to undefined. */
   close(): void {
     this.#closed = true;
     for (const { cancel } of this.#timers.values()) cancel();

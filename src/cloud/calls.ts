@@ -9,7 +9,7 @@ import { CloudError } from './provider.ts';
 export interface CallLimits {
   /** The maximum rate of calls to the provider. Default: 10. */
   readonly callsPerSecond?: number | undefined;
-  /** The timeout of each attempt of a call. Default: 60,000. */
+  /** The timeout of each attempt of a call. Default: 60 seconds. */
   readonly timeoutMs?: number | undefined;
 }
 

@@ -133,7 +133,7 @@ interface Page<T> {
   readonly nextPage?: string | undefined;
 }
 
-/** Reads all pages or fails. A partial list would make the controller create the missing items again. */
+/** Reads all pages or fails. Given a partial list, the controllers would treat the omitted items as missing. */
 async function allPages<T>(
   calls: CloudCalls,
   what: string,

@@ -115,7 +115,10 @@ async function describe(
   return undefined;
 }
 
-/** `takes` selects the Services without a class that this provider serves. */
+/**
+ * Starts the controllers for the features that the provider supports. `takes` selects the Services without a class that
+ * this provider serves.
+ */
 export function startProvider(
   context: LeaderContext,
   options: Pick<CloudOptions, 'informers' | 'remote' | 'podCidr' | 'groupHistory' | 'clock' | 'logger'>,
@@ -150,7 +153,9 @@ export function startProvider(
     start(loadBalancerController(of('service-controller'), { provider: cloud, balancers, takes }), context, logger);
 }
 
-/** Returns a function that requeues every load balancer. */
+/**
+ * Starts the bare-metal load balancer controller and its probes. Returns a function that requeues every load balancer.
+ */
 function startBareMetal(
   context: LeaderContext,
   options: CloudOptions,

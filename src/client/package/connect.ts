@@ -101,8 +101,8 @@ class ConnectedCluster extends MastersClient implements Cluster {
   }
 
   /**
-   * Checks the permissions to list and to watch. With `list` alone, an informer would fill its cache and never update
-   * it.
+   * Checks the permissions to list and to watch. With `list` alone, an informer would fill its cache but not receive
+   * watch events.
    */
   async #probe(kind: Kind<TypedObject>, options: ListOptions): Promise<void> {
     const { resourceVersion } = await this.list(kind, { ...options, limit: 1 });
@@ -184,7 +184,7 @@ class ConnectedCluster extends MastersClient implements Cluster {
     handler: Parameters<Informer<T>['addHandler']>[0],
     signal: AbortSignal = this.#closed.signal,
   ): Informer<T> {
-    // The informer only lists and watches. It passes internal options, which the checks for callers would refuse.
+    // The informer bypasses the option checks of `list` and `watch`, because they would reject its internal options.
     const client = { list: super.list.bind(this), watch: super.watch.bind(this) } as ApiClient;
     const about = { client, resource: { group, version, resource }, logger: this.#log };
     const informer = new Informer<T>({ ...about, ...selection });

@@ -40,7 +40,7 @@ export type ListQuery = Selection & Pick<ListOptions, 'resourceVersion' | 'limit
  * caller aborted it.
  */
 export interface Cluster {
-  /** Namespace of the kubeconfig's context. */
+  /** The namespace of the kubeconfig's context, or of the pod if its service account is used. */
   readonly namespace: string;
   /** The masters that requests rotate over, as `host:port`. If empty, requests go to the kubeconfig's server. */
   readonly masters: readonly string[];

@@ -22,7 +22,7 @@ export declare class StartedTrimastContainer extends AbstractStartedContainer {
   getKubeConfig(): string;
   /** Runs `trimast` with these arguments in the container. Resolves to its standard output, and rejects if it fails. */
   trimast(...args: string[]): Promise<string>;
-  /** Resolves to the leader's name, or to undefined during an election. */
+  /** Resolves to the leader's name, or to undefined if there is no leader, such as during an election. */
   getLeader(): Promise<string | undefined>;
   /** Sends SIGKILL to the leader, and resolves to its name. That master stays down until `startMaster` is called. */
   killLeader(): Promise<string>;

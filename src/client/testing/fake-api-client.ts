@@ -45,7 +45,7 @@ export interface FakeCall {
   readonly namespace?: string | undefined;
   readonly name?: string | undefined;
   readonly subresource?: string | undefined;
-  /** The object, patch or options that were sent. */
+  /** The object, patch or options that were sent; for `bind`, the node name. */
   readonly body?: unknown;
 }
 

@@ -91,7 +91,8 @@ export function loadBalancerController(
         .filter(({ metadata }) => metadata?.labels?.[serviceLabel] === service.metadata?.name),
       services: [...loop.objects.list()],
     };
-    // Skip unchanged input: calls to an external provider are expensive, and our own writes also trigger a reconcile.
+    // Skips the call if the input is unchanged: calls to an external provider are expensive, and this controller's own
+    // writes also trigger a reconcile.
     const input = holdsServices && [inputOf(service), surroundings.nodes.map(lastingPart)];
     if (input && isDeepStrictEqual(settled.get(key), input)) return undefined;
     if (holdsServices && !isHeld(service)) {

@@ -115,7 +115,7 @@ export function nodeGroupController(
       volumes,
       nowMs: clock.nowMs(),
     };
-    // The history outlives the term, so a pass that has lost leadership must not change it.
+    // The history outlives the term, so a reconcile that finishes after leadership is lost must not change it.
     if (signal.aborted) return { requeueAfterMs: lookAgainMs };
     if (!hasResumed) history.resume(nowMs);
     hasResumed = true;

@@ -128,7 +128,8 @@ function budgetsOf({ metadata }: Pod, budgets: readonly PodDisruptionBudget[]): 
 
 /**
  * Returns the pods to evict from these nodes next: as many as their disruption budget allows. Without a budget, one pod
- * per controller is evicted, and the next once its replacement is ready. The eviction API may still refuse.
+ * per controller is evicted, and the next once its replacement is ready or no longer counts as starting. The eviction
+ * API may still refuse.
  */
 export function nextToLeave(
   nodes: readonly Node[],

@@ -16,8 +16,8 @@ import { waitsForRoom } from './pods.ts';
  */
 const maxRounds = 20;
 /**
- * The fraction of extra machines to add if a different pod order needed more machines than the first. An untested order
- * may need more still.
+ * The fraction of the planned new machines to add as a margin if a different pod order needed more machines than the
+ * first. An untested order may need more still.
  */
 const spareShare = 0.01;
 /** Prime strides for shuffling the pods: stepping by one of them visits each pod exactly once. */

@@ -11,7 +11,10 @@ const annotations = {
   drain: 'trimast.io/drain-waited-seconds',
 } as const;
 const saveIntervalMs = 60_000;
-/** A new leader observes an underutilized node for at least this long, unless the whole idle time is shorter. */
+/**
+ * A new leader observes an underutilized node for at least this long before removing it, unless the configured idle
+ * time is shorter.
+ */
 const confirmMs = 60_000;
 
 type Wait = keyof typeof annotations;
@@ -24,8 +27,8 @@ export function savedWaitMs({ metadata }: Node, wait: Wait): number {
 
 /**
  * Returns the idle time from which a new leader continues. The saved time may be stale: a leader of an older version,
- * or one that cannot list the groups, does not clear it when the node gets busy. So it is limited to the age of the
- * newest of the node's `pods`, and leaves time to observe the node. `nowMs` is wall-clock time.
+ * or one that cannot list the groups, does not clear it when the node gets busy. The result is therefore at most the
+ * age of the newest of the node's `pods`, and leaves `confirmMs` to observe the node. `nowMs` is wall-clock time.
  */
 export function resumedIdleMs(node: Node, pods: readonly Pod[], idleMs: number, nowMs: number): number {
   const agesMs = pods.map(

@@ -163,8 +163,8 @@ export class Shrinking {
   }
 
   /**
-   * Deletes the empty, tainted Nodes whose machines have been removed. The controller in `node-lifecycle/` trusts the
-   * cloud only while another node is ready, and there may be none.
+   * Deletes the empty, tainted Nodes whose machines have been removed and whose agents have stopped reporting. The
+   * controller in `node-lifecycle/` trusts the cloud only while another node is ready, and there may be none.
    */
   async #forget(groups: readonly NodeGroup[], empty: readonly Node[]): Promise<void> {
     const there = new Set(groups.flatMap(({ providerIds }) => providerIds));

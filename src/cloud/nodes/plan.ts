@@ -14,7 +14,7 @@ const reservedLabel = /(^|\.)(kubernetes|k8s)\.io\//;
 export interface NodePlan {
   /** The reason why the Node cannot be initialized yet. */
   readonly problem?: string;
-  /** This and the following fields are set only if they must change. */
+  /** `addresses`, `labels`, `providerId` and `taints` are set only if they must be written. */
   readonly addresses?: NodeAddress[];
   readonly labels?: Record<string, string>;
   readonly providerId?: string;
@@ -26,7 +26,10 @@ export function isUninitialized({ spec }: Node): boolean {
   return spec?.taints?.some(({ key }) => key === uninitializedTaint.key) ?? false;
 }
 
-/** Whether the cloud manages the node. Other nodes are left unchanged. */
+/**
+ * Whether the cloud manages the node: it has a provider ID or the `uninitialized` taint. Other nodes are left
+ * unchanged.
+ */
 export function isOfCloud(node: Node): boolean {
   return node.spec?.providerID !== undefined || isUninitialized(node);
 }

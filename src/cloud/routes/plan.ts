@@ -41,7 +41,7 @@ function isWithin({ family, first, size }: AddressRange, cidr: string): boolean 
   return inner !== undefined && inner.family === family && inner.first >= first && inner.first < first + size;
 }
 
-/** Returns the NetworkUnavailable condition to set, or undefined if the Node already has it. */
+/** Returns the NetworkUnavailable condition to set, or undefined if the Node's condition already has that status. */
 export function networkCondition({ status }: Node, hasRoutes: boolean): NodeCondition | undefined {
   const wanted = hasRoutes ? 'False' : 'True';
   const present = status?.conditions?.find(({ type }) => type === 'NetworkUnavailable')?.status;

@@ -1,4 +1,4 @@
-/** Approves the client certificate requests of nodes, signs approved requests, and deletes expired requests. */
+/** Approves the client certificate requests of nodes, signs approved requests, and deletes old requests. */
 import { X509Certificate } from 'node:crypto';
 import type { CertificateSigningRequest } from '../../api/generated/types/certificates-v1.ts';
 import type { ControllerContext } from '../runtime/context.ts';
@@ -21,7 +21,7 @@ export interface CertificateSigner {
   mayRequest(request: CertificateSigningRequest['spec'], subresource: string): Promise<boolean>;
 }
 
-/** Without a signer, the controller only deletes expired requests. */
+/** Without a signer, the controller only deletes old requests. */
 export function certificatesController(context: ControllerContext, signer: CertificateSigner | undefined): Runnable {
   const { client } = context;
   const kind = { resource: requests, kind: 'CertificateSigningRequest' };
@@ -35,7 +35,7 @@ export function certificatesController(context: ControllerContext, signer: Certi
       return undefined;
     }
     if (signer && !request.status?.certificate) await answer(signer, request, nowMs);
-    // Expiry causes no watch event, so check again later.
+    // No watch event reports that a request has become old enough to delete, so check again later.
     return { requeueAfterMs: sweepMs };
   });
 

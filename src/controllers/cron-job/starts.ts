@@ -1,6 +1,6 @@
 /**
- * Computes when a schedule is due in a time zone. Local times skipped by a daylight saving change are skipped, and
- * repeated ones are due twice. Pure.
+ * Computes when a schedule is due in a time zone. A local time that a daylight saving change omits is never due, and
+ * one that it repeats is due twice. Pure.
  */
 import type { CronField, Schedule } from '../../api/kinds/cron-job/schedule.ts';
 

@@ -55,8 +55,8 @@ export function customResourceDefinitionController(context: ControllerContext): 
   async function empty(definition: Definition): Promise<ReconcileResult | undefined> {
     const finalizers = definition.metadata?.finalizers ?? [];
     if (!finalizers.includes(cleanupFinalizer)) return undefined;
-    // Confirm that the definition still exists. Its finalizer may have been removed by hand, and a new definition may
-    // serve the same resource.
+    // Confirm that the definition still exists. If its finalizer was removed by hand, the objects may belong to a new
+    // definition of the same resource and must not be deleted.
     if (!(await confirm(client, customResourceDefinitions, definition, isDeleting))) return undefined;
     const resource = resourceOfDefinition(definition);
     // No version is served, but the objects are still stored and would reappear under a later definition of the same

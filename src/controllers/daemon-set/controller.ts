@@ -44,7 +44,8 @@ export function daemonSetController(context: ControllerContext): Runnable {
     const planNow = () => planDaemonSet({ daemonSet, nodes: nodes.list(), pods: own, hash, nowMs, retryInMs });
     let plan = planNow();
     if (plan.delete.length > 0) {
-      // Wait for the node cache before deleting pods: nodes may have been labeled just before the selector changed.
+      // Wait for the node cache before deleting pods. If nodes were labeled just before the selector changed, a stale
+      // cache would cause their pods to be deleted.
       const { revision } = nodes;
       await awaitCaches([nodes], daemonSet);
       if (nodes.revision !== revision) plan = planNow();

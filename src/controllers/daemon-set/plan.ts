@@ -25,7 +25,7 @@ export interface DaemonSetObservation {
 }
 
 export interface DaemonSetPlan {
-  /** Names of nodes that get a pod. */
+  /** The names of the nodes on which to create a pod. */
   readonly create: readonly string[];
   readonly delete: readonly Pod[];
   readonly status: DaemonSetStatus;

@@ -7,7 +7,7 @@ import { isDeleting } from '../shared/owners.ts';
 import { isReady } from '../shared/pods.ts';
 import { timestamp } from '../shared/time.ts';
 
-/** How long an admitted eviction counts against the budget while its pod still exists. */
+/** How long an admitted eviction counts against the budget if its pod's deletion has not begun. */
 export const deletionTimeoutMs = 120_000;
 
 export interface BudgetView {

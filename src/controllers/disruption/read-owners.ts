@@ -80,7 +80,7 @@ async function readScale(
 ): Promise<Owner | undefined | 'unknown kind'> {
   try {
     const scale = await client.get<Owner>(resource, { namespace, name }, { subresource: 'scale' });
-    // A Scale omits zero replicas.
+    // A Scale omits `spec.replicas` when it is zero.
     return { ...scale, spec: { replicas: scale.spec?.replicas ?? 0 } };
   } catch (error) {
     if (!(error instanceof ApiError && error.reason === 'NotFound')) throw error;

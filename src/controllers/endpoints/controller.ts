@@ -1,4 +1,7 @@
-/** Keeps the Endpoints and EndpointSlices of every Service with a selector in sync with its pods. */
+/**
+ * Keeps the Endpoints and EndpointSlices of every Service with a selector, except ExternalName Services, in sync with
+ * its pods.
+ */
 
 import { canonicalJson } from '../../api/canonical-json.ts';
 import type { Endpoints, Node, Pod, Service } from '../../api/generated/types/core-v1.ts';
