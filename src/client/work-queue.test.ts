@@ -45,7 +45,7 @@ describe('WorkQueue', () => {
 });
 
 describe('runWorkers', () => {
-  it('never runs one key twice at a time, nor more keys than workers', async () => {
+  it('never processes one key in two workers at once, or more keys at once than there are workers', async () => {
     const queue = new WorkQueue();
     const stop = new AbortController();
     const running = new Set<string>();
@@ -73,7 +73,7 @@ describe('runWorkers', () => {
     expect(most).toBe(3);
   });
 
-  it('backs off a failing key exponentially up to the limit, and resets the backoff on success', async () => {
+  it('backs off a failing key exponentially up to the limit, and uses the requested delay after a success', async () => {
     const clock = new ManualClock();
     const queue = new WorkQueue({ clock, baseDelayMs: 10, maxDelayMs: 40 });
     const stop = new AbortController();
@@ -99,7 +99,7 @@ describe('runWorkers', () => {
   });
 });
 
-it('reports in metrics how many keys were added and how long they waited', async () => {
+it('counts added keys and observed queue waits in the metrics', async () => {
   const queue = new WorkQueue();
   for (const key of ['a', 'b', 'a']) queue.add(key);
   const ending = new AbortController();

@@ -47,7 +47,7 @@ describe('pools', () => {
   });
 });
 
-describe('the holder of an address', () => {
+describe('the node that holds an address', () => {
   it('is a healthy node, and does not change while it stays eligible', () => {
     const first = chooseHolder(service('web'), nodes, [], none, undefined)!;
     expect(chooseHolder(service('web'), nodes, [], none, first)).toBe(first);
@@ -95,7 +95,7 @@ describe('the bare-metal provider', () => {
     expect(await ips(service('c'))).toBe('192.0.2.1');
   });
 
-  it('respects the addresses in Service statuses after a restart', async () => {
+  it('does not assign an address that another Service already has in its status, as after a restart', async () => {
     const shown: Service = { ...service('a'), status: { loadBalancer: { ingress: [{ ip: '192.0.2.1' }] } } };
     const { ingress, annotations } = await make().ensure(service('b'), around(shown));
     expect(ingress).toEqual([{ ip: '192.0.2.2', ipMode: 'VIP' }]);

@@ -144,7 +144,7 @@ const isRolledOut =
     );
   };
 
-it('assigns pod CIDRs to nodes and creates the default objects of namespaces', async () => {
+it('assigns pod CIDRs to nodes, removes their initial taints, and creates the default objects of a namespace', async () => {
   await client.create<Namespace>(resources.namespaces, {
     apiVersion: 'v1',
     kind: 'Namespace',

@@ -83,7 +83,7 @@ function passRereadInterval(): void {
 }
 
 describe('credential files', () => {
-  it('a token is read again each minute, and kept while its file is missing', async () => {
+  it('a token file is read again after a minute, and the last token is kept if the file is missing', async () => {
     const file = write('token', await tokenOf('first'));
     const client = clientOf({ tokenFile: 'token', token: 'stale' });
     write('token', await tokenOf('second'));
@@ -95,7 +95,7 @@ describe('credential files', () => {
     expect(await whoAmI(client)).toBe('second');
   });
 
-  it('a rejected token is read again at once, for single and bulk requests', async () => {
+  it('the token file is read again at once when the token is rejected, for single and bulk requests', async () => {
     write('token', await tokenOf('a'));
     const client = keep(await connect({ kubeconfig: kubeconfigOf({ tokenFile: 'token' }) }));
     write('token', await tokenOf('b'));
@@ -140,7 +140,7 @@ describe('credential plugins', () => {
   });
   const prints = (status: object) => write('credential', { apiVersion: execVersion, kind: 'ExecCredential', status });
 
-  it('one run serves all requests, until its result is rejected or expires', async () => {
+  it('a plugin runs once for all requests, and again when its credential is rejected or expires', async () => {
     const log = write('runs', '');
     const runs = () => readFileSync(log, 'utf8').trim().split('\n');
     const env = [{ name: 'OUTPUT', value: prints({ token: await tokenOf('one') }) }];
@@ -171,7 +171,7 @@ describe('credential plugins', () => {
 });
 
 describe('kubeconfigs', () => {
-  it('a list is merged: the first definition wins, and paths are relative to their own file', async () => {
+  it('the files in KUBECONFIG are merged: the first definition wins, and paths are relative to their own file', async () => {
     write('users/token', await tokenOf('merged'));
     const files = [
       join(http.pki.path, 'missing'),
@@ -201,7 +201,7 @@ describe('kubeconfigs', () => {
 });
 
 describe('calls', () => {
-  it('an unknown or invalid option is an error, and nothing is written', async () => {
+  it('an unknown or invalid option fails with BadRequest, and the object is not changed', async () => {
     const client = await admin();
     const kept = await client.create(kinds.configMaps, configMap('kept'));
     const key = { namespace, name: 'kept' };

@@ -7,7 +7,7 @@ import { loadBalancerController } from '../load-balancers/controller.ts';
 import { parsePool } from './pools.ts';
 import { createBareMetalProvider, holderAnnotation } from './provider.ts';
 
-it("assigns a Service's address to a healthy node, moves it when that node is silent, and releases it when no longer needed", async () => {
+it("assigns a Service's address to a node, moves it when that node is silent or NotReady, and removes it when the Service becomes ClusterIP", async () => {
   const { client, context, stop } = harness();
   const silent = new Set<string>();
   const provider = createBareMetalProvider({ pools: [parsePool('192.0.2.1-192.0.2.9')], silent: () => silent });

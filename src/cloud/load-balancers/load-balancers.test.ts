@@ -84,7 +84,7 @@ describe('an external load balancer', () => {
     expect(calls).toEqual(['ensure', `release ${service()!.metadata!.uid}`]);
   });
 
-  it('is updated when the Service or the set of nodes changes, but not when node health changes', async () => {
+  it("is updated when the Service changes or a node is added, but not when a node's readiness changes", async () => {
     await create();
     await its.client.until(() => shown() !== undefined);
     const node: Node = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'n' } };
@@ -133,7 +133,7 @@ describe('planBalancer', () => {
     expect([plan({}), plan({}, { name: 'held' })]).toEqual(['ensure', 'nothing']);
   });
 
-  it('releases its own load balancers and not those of other providers', () => {
+  it("releases a load balancer that may be its own, but not one of another provider's class", () => {
     const finalizers = [cleanupFinalizer];
     expect(plan({ type: 'ClusterIP' }, { finalizers })).toBe('release');
     expect(plan({ type: 'ClusterIP' })).toBe('nothing');

@@ -68,14 +68,14 @@ test.each([
   [service('high', [30_080]), 'range of node ports'],
   [service('fixed', [80], { loadBalancerIP: '192.0.2.9' }), 'asks for a specific address'],
   [service('many', [...Array(1_001).keys()]), 'at most 1000 ports'],
-])('$metadata.name is refused', (subject, message) => {
+])('the Service $metadata.name gets no ports or addresses, and a reason', (subject, message) => {
   expect(plan(subject, [])).toEqual({
     ingress: [],
     problem: expect.objectContaining({ message: expect.stringContaining(message) }),
   });
 });
 
-test('Services of other controllers are left alone', () => {
+test("a Service with another controller's class or address is not served on the nodes, and with pools only the class trimast.io/node is", () => {
   const withPool = { ...defaults, hasOtherBalancers: true };
   const foreign = { ...service('web', [80]), status: { loadBalancer: { ingress: [{ ip: '198.51.100.1' }] } } };
   expect(isNodeBalanced(foreign, defaults)).toBe(false);
@@ -130,7 +130,7 @@ test('with node load balancers disabled, a Service that stays pending gets a NoL
   expect(told()).toEqual([['old', 'NoLoadBalancer']]);
 });
 
-test("address pools are advised only for a Service that does not name the nodes' class", () => {
+test('a refusal suggests address pools for a Service without a class, but not for one of class trimast.io/node', () => {
   for (const [ports, spec] of [
     [[80], { loadBalancerIP: '192.0.2.9' }],
     [[...Array(1_001).keys()], {}],

@@ -128,7 +128,7 @@ const nodeOf = (name: string, providerID: string): Node => ({
   status: { allocatable: room, conditions: [{ type: 'Ready', status: 'True' }] },
 });
 
-it('deletes the Node of the last machine when its agent goes silent, even if no other node is ready', async () => {
+it("deletes the Node of a group's last, removed machine once its Ready condition is Unknown, even if no other node is ready", async () => {
   const { calls, pass } = start([groupOf('pool', { size: 1, providerIds: ['c://1'] })]);
   world.client.seed<Node>(resources.nodes, nodeOf('n', 'c://1'));
   await pass(30_000, 25);
@@ -206,7 +206,7 @@ it('a machine that holds a volume stays when its Node is deleted', async () => {
   expect(calls).toEqual(['pool loses c://2']);
 });
 
-it('a machine stays while it holds a volume that is unknown to the restored cluster', async () => {
+it('a machine stays while it holds an orphaned volume that has no PersistentVolume', async () => {
   const providerIds = ['c://1', 'c://2'];
   const { calls, pass, events } = start([groupOf('pool', { size: 2, providerIds })]);
   for (const id of providerIds) world.client.seed<Node>(resources.nodes, nodeOf(id.slice(4), id));

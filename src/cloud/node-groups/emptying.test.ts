@@ -50,7 +50,7 @@ async function planOf(
   };
 }
 
-it('drains at once as many nodes as the remaining nodes have capacity for', async () => {
+it("drains as many nodes at once as the remaining capacity and the group's minimum size allow", async () => {
   const nodes = ['a', 'b', 'c', 'd'].map(node);
   const pods = nodes.map(({ metadata }, i) => pod(metadata!.name!, `p${i}`));
   const { goes, stays } = await planOf(nodes, pods);

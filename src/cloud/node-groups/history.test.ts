@@ -45,7 +45,7 @@ it('a group that fails again backs off for longer', () => {
 it.each([
   ['has not joined', groupOf('a', 1, 'a1')],
   ['was never created', groupOf('a', 1)],
-])('a machine that %s counts as one failure, however many terms it stays', (_, group) => {
+])('a machine that %s counts as one failure, even across several leadership terms', (_, group) => {
   const history = new GroupHistory();
   const at = (minute: number) => history.observe([group], [], minute * minuteMs)[0]!;
   at(0);

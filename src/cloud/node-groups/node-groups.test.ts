@@ -38,7 +38,7 @@ const node = (name: string, providerID: string): Node => ({
 const sizesFor = async (groups: NodeGroup[], pods: Pod[]) =>
   Object.fromEntries((await planGrowth(groups, { nodes: [], pods, namespaces: [], nowMs: 0 }, new Slices())).sizes);
 
-it('finds the size at which all pods fit, by the rules of the scheduler', async () => {
+it("grows a group until all pods fit under the scheduler's rules, up to its maximum size", async () => {
   const pods = Array.from({ length: 9 }, (_, i) => waiting(`p${i}`));
   expect(await sizesFor([pool], pods)).toEqual({ pool: 3 });
   expect(await sizesFor([{ ...pool, maxSize: 2 }], pods)).toEqual({ pool: 2 });

@@ -47,7 +47,7 @@ it('reserves capacity for DaemonSet pods on each new machine', async () => {
   expect(await sizes([{ ...pool, ...having(0) }], many(4), { daemonSets, nodes: [fresh] })).toEqual({ pool: 2 });
 });
 
-it('waits for a new node to report its devices and for its drivers to remove their taints', async () => {
+it("adds no machine while a new node has not reported its devices and still has a driver's taint", async () => {
   const gpus = { ...pool, ...having(0), allocatable: { ...room, 'nvidia.com/gpu': '2' } };
   const taints = [{ key: 'ebs.csi.aws.com/agent-not-ready', effect: 'NoExecute' }];
   const pods = many(2, asks('1', { 'nvidia.com/gpu': '1' }));
@@ -69,7 +69,7 @@ it("uses an existing machine as the template in preference to the cloud's descri
   expect(await sizes([{ ...pool, ...having(0, 1) }], many(9), { nodes: [closed, node(1)] })).toEqual({ pool: 4 });
 });
 
-it('counts on the capacity of pods that terminate soon, but not of slow or stuck pods', async () => {
+it('counts as free the capacity of a pod that terminates soon, but not that of a slow or stuck pod', async () => {
   const ending = (deletionTimestamp: string): Pod => ({
     metadata: { namespace: 'default', name: 'old', uid: 'old', deletionTimestamp },
     spec: { ...asks('4'), nodeName: 'n0' },
@@ -98,7 +98,7 @@ it('fills zones evenly in one step', async () => {
   expect(await sizes([zone('a'), zone('b')], pods, { nodes: [full] })).toEqual({ a: 3, b: 3 });
 });
 
-it("skips a group that cannot grow, and reports each group's reason for every unplaced pod", async () => {
+it("skips a group that cannot grow, and reports each group's reason for a pod that fits no group", async () => {
   const small = { ...pool, id: 'small', maxSize: 1, ...having(0) };
   const broken = { ...pool, id: 'broken', problem: 'quota exceeded' };
   const full = [node(0, { status: { allocatable: { ...room, cpu: '0' } } })];

@@ -8,7 +8,10 @@ test.each([
   ['192.0.2.0/24,', [], ['0.0.0.0/32']],
   ['', [], []],
   ['0.0.0.0/0', [], []],
-])('a provider gets the source ranges of the annotation %j and the field %j', (annotation, field, expected) => {
-  const metadata = { annotations: { [sourceRangesAnnotation]: annotation } };
-  expect(toBalancer({ metadata, spec: { loadBalancerSourceRanges: field } }, []).sourceRanges).toEqual(expected);
-});
+])(
+  'computes the source ranges for the provider from the annotation %j and the field %j',
+  (annotation, field, expected) => {
+    const metadata = { annotations: { [sourceRangesAnnotation]: annotation } };
+    expect(toBalancer({ metadata, spec: { loadBalancerSourceRanges: field } }, []).sourceRanges).toEqual(expected);
+  },
+);

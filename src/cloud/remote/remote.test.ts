@@ -53,14 +53,14 @@ test('the provider reports its name and capabilities', () => {
   expect([name, machines !== undefined, routes, loadBalancers]).toEqual(['inventory', true, undefined, undefined]);
 });
 
-test('the provider reports each machine as running, off or gone, with its provider ID, zone and addresses', async () => {
+test("the provider reports machines as running, off or gone, and a running machine's provider ID, zone and addresses", async () => {
   const machines = await provider.machines!.get([{ name: 'a' }, { name: 'b' }, { name: 'c' }]);
   expect(machines.map(({ node, state }) => `${node} ${state}`)).toEqual(['a running', 'b off', 'c gone']);
   const addresses = [{ type: 'InternalIP', address: '192.0.2.1' }];
   expect(machines[0]).toMatchObject({ providerId: 'inventory://1', zone: 'z', addresses });
 });
 
-test('a provider error is permanent, and an unreachable provider is a transient error', async () => {
+test('an error that the provider returns is permanent, and an unreachable provider gives a transient error', async () => {
   writeFileSync(inventory, 'nonsense');
   await expect(provider.machines!.get([{ name: 'a' }])).rejects.toMatchObject({ name: 'CloudError', isPassing: false });
   const nobody = new RemoteCloud({ address: `unix:${socket}.not`, tls: noTls });

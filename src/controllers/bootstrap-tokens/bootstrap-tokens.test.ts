@@ -54,7 +54,7 @@ test('cluster-info has a signature for each signing token until the token expire
   await h.client.until(() => signed().join() === 'kubeconfig');
 });
 
-test('deletes expired bootstrap tokens and no other Secrets', async () => {
+test('deletes bootstrap tokens whose expiration has passed or is invalid, and no other Secrets', async () => {
   h.client.seed(resources.secrets, token('aaaaaa', inMs(hourMs)));
   h.client.seed(resources.secrets, token('bbbbbb'));
   h.client.seed(resources.secrets, token('cccccc', { expiration: 'tomorrow' }));

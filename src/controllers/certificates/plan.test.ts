@@ -27,7 +27,7 @@ function request(
 }
 
 describe('planRequest', () => {
-  test('allows a node to request its first certificate and to renew it', () => {
+  test("plans approval, subject to authorization, for a node's first certificate and its renewal, but not with DNS names", () => {
     expect(planRequest(request({ username: 'system:node:n1' }), node)).toEqual({
       kind: 'approve-if-allowed',
       subresource: 'selfnodeclient',
@@ -38,7 +38,7 @@ describe('planRequest', () => {
     expect(planRequest(request({}), { ...node, dnsNames: ['x'] })).toEqual({ kind: 'none' });
   });
 
-  test('signs an approved request for the requested duration, at most a year', () => {
+  test('signs an approved request for the requested duration, or for a year by default', () => {
     expect(planRequest(request({}, 'Approved'), node)).toMatchObject({
       kind: 'sign',
       durationMs: 365 * 24 * 3_600_000,
@@ -70,7 +70,7 @@ describe('planRequest', () => {
     expect(planRequest(request(spec, 'Approved'), { ...node, ...certificate })).toEqual({ kind: 'fail', message });
   });
 
-  test('other signers, denied and failed requests are left alone', () => {
+  test('ignores denied requests, failed requests and those for other signers', () => {
     expect(planRequest(request({ signerName: 'example.com/x' }, 'Approved'), node)).toEqual({ kind: 'none' });
     expect(planRequest(request({}, 'Approved', 'Failed'), node)).toEqual({ kind: 'none' });
     expect(planRequest(request({}, 'Denied'), node)).toEqual({ kind: 'none' });

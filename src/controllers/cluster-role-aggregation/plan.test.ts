@@ -22,7 +22,7 @@ test('collects the rules of the other matching roles in name order, without dupl
   expect(planAggregation(whole, roles)).toEqual([rule('pods'), rule('nodes')]);
 });
 
-test('plans nothing for a role that is not aggregated or is up to date', () => {
+test('plans nothing for a role that is not aggregated or is up to date, and clears the rules if no role matches', () => {
   const roles = [part('a', { to: 'all' }, 'pods')];
   expect(planAggregation(part('x', {}, 'pods'), roles)).toBeUndefined();
   expect(planAggregation({ ...whole, rules: [rule('pods')] }, roles)).toBeUndefined();

@@ -30,7 +30,7 @@ const reasons = (cronJob: CronJob, ...children: Job[]) =>
   planCronJob(cronJob, children, nowMs).events.map(([, reason]) => reason);
 
 describe('planCronJob', () => {
-  it('starts a due Job once and requeues for the next start', () => {
+  it('starts a due Job and requeues for the next start, unless it already ran, is suspended or is past its deadline', () => {
     expect(planCronJob(cronJobOf(), [], nowMs)).toMatchObject({ startMs: Date.parse(due), requeueAfterMs: 30_000 });
     expect(planCronJob(cronJobOf({}, { lastScheduleTime: due }), [], nowMs).startMs).toBeUndefined();
     expect(planCronJob(cronJobOf({ suspend: true }), [], nowMs).startMs).toBeUndefined();
@@ -78,7 +78,7 @@ describe('planCronJob', () => {
   });
 });
 
-it.each([1, 2, 3, 4, 5, 6])('creates one Job per scheduled time under random faults (seed %i)', async (seed) => {
+it.each([1, 2, 3, 4, 5, 6])('creates exactly one Job for a due start under random faults (seed %i)', async (seed) => {
   const year = new Date().getUTCFullYear();
   const creationTimestamp = `${year - 2}-06-01T00:00:00Z`;
   const key = { namespace: 'default', name: 'report' };

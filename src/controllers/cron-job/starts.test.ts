@@ -26,7 +26,7 @@ describe('nextStart', () => {
     expect(starts(text, zone, after, expected.length)).toEqual(expected);
   });
 
-  it('skips local times that a daylight saving change skips, and is due twice at times that it repeats', () => {
+  it('skips a local time that a daylight saving change omits, and is due twice at a time that it repeats', () => {
     expect(starts('30 2 * * *', 'Europe/Berlin', '2026-03-28T12:00:00Z')).toEqual(['2026-03-30T00:30']);
     expect(starts('30 2 * * *', 'Europe/Berlin', '2026-10-24T12:00:00Z', 2)).toEqual([
       '2026-10-25T00:30',
@@ -39,7 +39,7 @@ describe('nextStart', () => {
   });
 });
 
-it('finds the latest start after a long downtime without visiting every start', () => {
+it('finds the latest due start after ten years of downtime, and caps the count of missed starts at 101', () => {
   const schedule = readSchedule('*/5 * * * *') as Schedule;
   const nowMs = Date.parse('2026-06-01T10:07:00Z');
   const expected = { lastMs: Date.parse('2026-06-01T10:05:00Z'), nextMs: Date.parse('2026-06-01T10:10:00Z') };

@@ -15,7 +15,7 @@ import { cleanupFinalizer } from './plan.ts';
 const things = { group: 'example.com', version: 'v1', resource: 'things' };
 const key = { name: 'things.example.com' };
 
-it('deletes custom resources with their definition, even if it serves no version', async () => {
+it('finishes deleting a definition that has a custom resource but serves no version', async () => {
   const { client } = await createTestApi();
   const stop = new AbortController();
   const informers = new InformerSet({ client, signal: stop.signal, logger: silentLogger });

@@ -71,14 +71,14 @@ describe('planDaemonSet', () => {
     expect(plan([], setOf(), [node('a', { taints })]).create).toEqual(['a']);
   });
 
-  it('replaces failed pods, with a pause when they fail again', () => {
+  it("deletes a failed pod, but only after its node's back-off has passed", () => {
     const pods = [podOn('a', { phase: 'Failed' }), podOn('b'), podOn('c')];
     expect(where(plan(pods).delete)).toEqual(['a']);
     const waiting = planDaemonSet({ daemonSet: setOf(), nodes, pods, hash: 'new', nowMs, retryInMs: () => 500 });
     expect(waiting).toMatchObject({ delete: [], requeueAfterMs: 500 });
   });
 
-  it('updates within maxUnavailable, replacing unavailable pods first', () => {
+  it('updates within maxUnavailable, replacing unavailable pods first, and not at all with OnDelete', () => {
     const old = { hash: 'old' };
     expect(where(plan([podOn('a', old), podOn('b', old), podOn('c')]).delete)).toEqual(['a']);
     expect(plan([podOn('a', old), podOn('b', { deleting: true }), podOn('c')]).delete).toEqual([]);

@@ -55,7 +55,7 @@ beforeEach(() => {
 afterEach(() => h.stop());
 
 describe('deploymentController with replicaSetController', () => {
-  it('rolls out, updates, rolls back and scales without dropping below the desired ready pods', async () => {
+  it('updates and rolls back without dropping below the desired ready pods, and then scales up', async () => {
     playKubelet();
     const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } };
     await h.client.create(resources.deployments, deploymentOf('web', 5, { strategy }));

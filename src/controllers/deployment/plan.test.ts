@@ -285,7 +285,7 @@ describe('planDeployment', () => {
     expect(world.settle()).toBe('v1:0 v2:15');
   });
 
-  it('scales a finished rollout to zero and back without losing its condition', () => {
+  it('scales a finished rollout to zero and back, and keeps Progressing at NewReplicaSetAvailable', () => {
     const world = rolled(3);
     world.edit({ replicas: 0 });
     expect(world.settle()).toBe('v1:0');

@@ -21,7 +21,7 @@ test.each([
   [[lasting(5), lasting()], Infinity],
   [[lasting(undefined, '')], Infinity],
   [[lasting(undefined, 'NoSchedule')], 10_000],
-])('with the tolerations %j eviction is due at %d', (tolerations, timeMs) => {
+])('with the tolerations %j, eviction is due at %d ms', (tolerations, timeMs) => {
   expect(evictionTimeMs(claimWith(tolerations), () => [taint])).toBe(timeMs);
 });
 

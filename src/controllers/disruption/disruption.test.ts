@@ -82,7 +82,7 @@ describe('planBudget', () => {
     expect(number.status.disruptionsAllowed).toBe(1);
   });
 
-  it('keeps the time of a condition that does not change', () => {
+  it('keeps the lastTransitionTime of a condition until its status changes', () => {
     const view = { pods: [ready('a')], expected: { replicas: 1 } };
     const first = planBudget({ ...view, budget: budgetOf({ minAvailable: 0 }), nowMs: 0 }).status;
     const again = planBudget({ ...view, budget: budgetOf({ minAvailable: 0 }, first), nowMs }).status;
@@ -166,7 +166,7 @@ describe('disruptionController', () => {
     ['no selector', undefined, 0],
     ['an empty selector', {}, 2],
     ['a selector for a missing label', { matchExpressions: [{ key: 'app', operator: 'DoesNotExist' }] }, 1],
-  ])('with %s counts the right pods, including those without labels', async (_, selector, currentHealthy) => {
+  ])('counts the pods, with or without labels, that a budget with %s selects', async (_, selector, currentHealthy) => {
     for (const labels of [{}, { app: 'web' }]) h.client.seed(resources.pods, podOf({ labels, readySinceMs: 0 }));
     await h.client.idle();
     h.client.seed(budgets, { ...budgetOf({}), spec: { minAvailable: 1, selector } });

@@ -56,7 +56,7 @@ it('reads the expected pods from the scale of a custom controller', async () => 
   await poll(t.status).toMatchObject({ expectedPods: 3, desiredHealthy: 2, disruptionsAllowed: 1 });
 });
 
-it('allows no disruptions for a custom controller without a scale, and reports why', async () => {
+it('allows no disruptions for a custom controller without a scale subresource, and reports why', async () => {
   const t = await setUp();
   await t.protect(await t.addThing(false));
   await poll(t.status).toMatchObject({

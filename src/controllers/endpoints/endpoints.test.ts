@@ -88,7 +88,7 @@ describe('planEndpoints', () => {
     ]);
   });
 
-  it('sets zones, hints and the host names of a headless Service', () => {
+  it("sets an endpoint's zone, its PreferSameNode hints, and its host name if the pod's subdomain is the Service", () => {
     const pod = backend('a', '10.0.0.1', ready);
     const named = { ...pod, spec: { ...pod.spec!, hostname: 'db-0', subdomain: 'web' } };
     const [slice] = slicesOf([named], { ...service.spec!, trafficDistribution: 'PreferSameNode' });

@@ -64,7 +64,7 @@ describe('withZoneHints', () => {
     expect(hints(zones, shares)).toBe(expected);
   });
 
-  it("keeps each endpoint's traffic within 20 % above the average, and gives each ready endpoint a zone", () => {
+  it('gives each ready endpoint a zone, and keeps its traffic at most 20 % above the average', () => {
     for (const zones of ['aaaaaaaaaab', 'aaabbbccc', 'abbbbbbbbbbbbbbbc', 'cccccccccc']) {
       const shares = new Map([
         ['a', 0.2],
