@@ -7,14 +7,14 @@ const labels = ['name'];
 const secondsBuckets = [1e-6, 1e-5, 1e-4, 1e-3, 1e-2, 1e-1, 1, 10];
 
 const depths = new Map<string, { readonly depth: number }>();
-metrics.sampled({ name: 'workqueue_depth', help: 'Keys that wait for a worker.', labels, type: 'gauge' }, () =>
+metrics.sampled({ name: 'workqueue_depth', help: 'Keys that are waiting for a worker.', labels, type: 'gauge' }, () =>
   [...depths].map(([name, { depth }]) => [[name], depth] as const),
 );
 const retries = metrics.counter({ name: 'workqueue_retries_total', help: 'Reconciliations that failed.', labels });
 const adds = metrics.counter({ name: 'workqueue_adds_total', help: 'Keys that were added to the queue.', labels });
 const waits = metrics.histogram({
   name: 'workqueue_queue_duration_seconds',
-  help: 'Time that a key waited for a worker.',
+  help: 'Time that a key waited for a worker, in seconds.',
   labels,
   buckets: secondsBuckets,
 });

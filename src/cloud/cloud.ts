@@ -145,7 +145,8 @@ async function allPages<T>(
     const { items, nextPage } = await calls.run(`listing ${what}`, (signal) => read(page, signal));
     all.push(...items);
     if (!nextPage) return all;
-    if (seen.has(nextPage) || seen.size === maxPages) throw new CloudError(`the list of ${what} does not end`);
+    if (seen.has(nextPage) || seen.size === maxPages)
+      throw new CloudError(`the cloud provider's list of ${what} repeats a page token or has too many pages`);
     seen.add(nextPage);
     page = nextPage;
   }

@@ -42,7 +42,7 @@ export function checkOptions(call: keyof typeof known, options: unknown): void {
     if (!Object.hasOwn(types, name))
       throw invalid(call, `unknown option "${name}" (supported: ${Object.keys(types).join(', ') || 'none'})`);
     if (typeof value !== types[name])
-      throw invalid(call, `${name} has the type ${typeof value}, expected: ${types[name]}`);
+      throw invalid(call, `option "${name}" must be of type ${types[name]}, not ${typeof value}`);
     if (name === 'preconditions') checkOptions(name, value);
   }
 }

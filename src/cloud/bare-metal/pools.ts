@@ -26,13 +26,18 @@ export function parsePool(text: string): Pool {
   const [from = '', to, ...rest] = text.split('-').map((part) => part.trim());
   if (to === undefined) {
     const range = usableRange(from);
-    if (!range) throw new RangeError(`"${text}" is not an address range: write 192.0.2.16/28 or 192.0.2.20-192.0.2.40`);
+    if (!range)
+      throw new RangeError(
+        `"${text}" is not an address range: expected a form such as 192.0.2.16/28 or 192.0.2.20-192.0.2.40`,
+      );
     return { family: range.family, first: range.first, size: range.size };
   }
   if (rest.length > 0 || isIP(from) === 0 || isIP(from) !== isIP(to))
-    throw new RangeError(`"${text}" is not an address range: write 192.0.2.16/28 or 192.0.2.20-192.0.2.40`);
+    throw new RangeError(
+      `"${text}" is not an address range: expected a form such as 192.0.2.16/28 or 192.0.2.20-192.0.2.40`,
+    );
   const [first, last] = [addressToBigint(from), addressToBigint(to)];
-  if (last < first) throw new RangeError(`"${text}" ends before it begins`);
+  if (last < first) throw new RangeError(`the address range "${text}" ends before it begins`);
   return { family: familyOf(from), first, size: last - first + 1n };
 }
 

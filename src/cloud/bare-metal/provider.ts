@@ -117,7 +117,7 @@ function wishesOf({ metadata, spec }: Service): string[] {
       try {
         return canonicalAddress(text);
       } catch (cause) {
-        throw new CloudError(`"${text}" is not an IP address`, { cause });
+        throw new CloudError(`the requested load balancer address "${text}" is not an IP address`, { cause });
       }
     });
 }

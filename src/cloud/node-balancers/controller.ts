@@ -113,9 +113,14 @@ export function nodeBalancerController(
     const requeueAfterMs = Date.parse(String(metadata?.creationTimestamp)) + pendingMs - loop.nowMs;
     if (requeueAfterMs > 0) return { requeueAfterMs };
     const advice =
-      'Run "trimast config set network.nodeLoadBalancers=true". A Service without a loadBalancerClass can also get an address from network.loadBalancerPools.';
+      'To serve it on the nodes\' addresses, run "trimast config set network.nodeLoadBalancers=true". A Service without a loadBalancerClass can also get an address from network.loadBalancerPools.';
     if (!explained.has(service))
-      loop.recorder.record(service, 'Normal', 'NoLoadBalancer', `Nothing assigns it an address. ${advice}`);
+      loop.recorder.record(
+        service,
+        'Normal',
+        'NoLoadBalancer',
+        `No load balancer has assigned an address to this Service. ${advice}`,
+      );
     explained.add(service);
     return undefined;
   }

@@ -79,7 +79,7 @@ export function planNodeBalancer(input: NodeBalancerInput): NodeBalancerPlan {
   const ports = wanted.filter(({ owner }) => owner === undefined).map(({ name }) => name);
   const taken = wanted.filter(({ owner }) => owner !== undefined).map(({ name, owner }) => `${name} ${owner}`);
   const conflicts = [...taken, ...conflictsOnNodes(ports, nodes)];
-  const advice = 'Free the port, or give the Service another one.';
+  const advice = 'Free the port, or use a different port in the Service.';
   const problem: Problem | undefined =
     conflicts.length > 0 ? { reason: 'PortConflict', message: `${conflicts.join('; ')}. ${advice}` } : undefined;
   if (ports.length === 0) return { ingress: [], problem };
@@ -104,12 +104,12 @@ function refusalOf(service: Service, held: ReadonlyMap<string, string>): Problem
   if (requestedAddress(service) !== undefined)
     return {
       reason: 'AddressNotAvailable',
-      message: `The Service asks for a specific address, but nodes serve it on all of theirs. Remove spec.loadBalancerIP and the annotation ${wishAnnotation}${orPools}.`,
+      message: `The Service requests a specific address, but node load balancers always use the nodes' own addresses. Remove spec.loadBalancerIP and the annotation ${wishAnnotation}${orPools}.`,
     };
   if (held.size + (service.spec?.ports?.length ?? 0) <= maxPorts) return undefined;
   return {
     reason: 'TooManyPorts',
-    message: `Nodes serve at most ${maxPorts} ports of LoadBalancer Services, and ${held.size} are in use. Use fewer${orPools}.`,
+    message: `Nodes serve at most ${maxPorts} ports of LoadBalancer Services, and other Services use ${held.size}. Use fewer ports${orPools}.`,
   };
 }
 
@@ -119,7 +119,8 @@ function ownerOf(
   { held, settings }: NodeBalancerInput,
 ): string | undefined {
   const { low, high } = nodePortRange;
-  if ((port.protocol ?? 'TCP') === 'TCP' && settings.reservedPorts.includes(port.port)) return 'is a port of Trimast';
+  if ((port.protocol ?? 'TCP') === 'TCP' && settings.reservedPorts.includes(port.port))
+    return 'is reserved for Trimast';
   if (port.port >= low && port.port <= high) return `is in the range of node ports (${low}-${high})`;
   const holder = held.get(portName(port));
   return holder === undefined ? undefined : `belongs to the Service ${holder}`;

@@ -180,7 +180,7 @@ export function nodeGroupController(
     for (const [pod, group] of helped) {
       const failure = failures.get(group);
       if (failure !== undefined) {
-        recorder.record(pod, 'Warning', 'FailedToScaleUpGroup', `${group} cannot be scaled up: ${failure}`);
+        recorder.record(pod, 'Warning', 'FailedToScaleUpGroup', `Node group ${group} cannot be scaled up: ${failure}`);
         continue;
       }
       tries.set(pod.metadata!.uid!, [...tries.get(pod.metadata!.uid!)!, clock.monotonicMs()]);
@@ -188,11 +188,11 @@ export function nodeGroupController(
         pod,
         'Normal',
         'TriggeredScaleUp',
-        `The pod does not fit on any node: ${group} grows to ${sizes.get(group)}`,
+        `The pod does not fit on any node, so node group ${group} grows to size ${sizes.get(group)}`,
       );
     }
     for (const [pod, why] of refused)
-      news.tell(pod, 'NotTriggerScaleUp', `No node group has a machine for the pod. ${why}`);
+      news.tell(pod, 'NotTriggerScaleUp', `No node group can add a machine that fits the pod. ${why}`);
     return failures.size > 0;
   }
 

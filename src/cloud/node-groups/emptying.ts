@@ -104,14 +104,14 @@ export async function planEmptying(
   return { nodes, stays };
 }
 
-export const leastSize = (group: string): string => `${group} is at its minimum size`;
+export const leastSize = (group: string): string => `node group ${group} would fall below its minimum size`;
 
 /** Returns the reason why the pod cannot be moved, or undefined if it can. */
 function holds(pod: Pod, budgets: readonly PodDisruptionBudget[], hasBegun: boolean): string | undefined {
   if (isDeleting(pod)) return undefined;
   const key = podKey(pod);
   const wish = pod.metadata?.annotations?.[safeToEvict];
-  if (wish === 'false') return `pod ${key} must not be evicted (${safeToEvict})`;
+  if (wish === 'false') return `pod ${key} must not be evicted (${safeToEvict} is "false")`;
   if (!controllerOf(pod) && wish !== 'true') return `pod ${key} has no controller that would recreate it`;
   const its = budgetsOf(pod, budgets);
   if (its.length > 1) return `pod ${key} has more than one PodDisruptionBudget`;

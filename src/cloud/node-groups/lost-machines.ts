@@ -46,6 +46,9 @@ export async function removeLost(
       }
     }
   } catch (error) {
-    logger.warn({ error: (error as Error).message }, 'machines that have not joined the cluster cannot be removed now');
+    logger.warn(
+      { error: (error as Error).message },
+      'cannot remove the machines that have not joined the cluster; will retry',
+    );
   }
 }

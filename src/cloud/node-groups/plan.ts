@@ -150,7 +150,10 @@ async function explain(
     const refusals = await forecast.refusals(pods, group);
     const { id, maxSize, problem } = group;
     const otherwise =
-      problem ?? (sizes.get(id)! >= maxSize ? `it is at its maximum of ${maxSize} machines` : 'it would not help');
+      problem ??
+      (sizes.get(id)! >= maxSize
+        ? `it is at its maximum of ${maxSize} machines`
+        : 'a new machine would not make the pod schedulable');
     for (const [pod, its] of answers) its.push(`${id}: ${refusals.get(pod) ?? otherwise}`);
   }
   return new Map([...answers].map(([pod, its]) => [pod, its.join('; ')]));

@@ -153,7 +153,12 @@ export class Shrinking {
     if (waitMs > 0) return waitMs;
     try {
       await this.#groups.remove(id, node.spec!.providerID!);
-      this.#recorder.record(node, 'Normal', 'ScaleDown', `The node is empty: its machine was removed from ${id}`);
+      this.#recorder.record(
+        node,
+        'Normal',
+        'ScaleDown',
+        `The node is empty, so its machine was removed from node group ${id}`,
+      );
       this.#idle.delete(node.metadata!.uid!);
       return Number.POSITIVE_INFINITY;
     } catch (error) {

@@ -24,7 +24,7 @@ export function cloudNodeController(context: ControllerContext, { name }: Cloud,
     async (node) => {
       const plan = planNode(node, await find(identityOf(node)));
       if (plan.problem !== undefined) {
-        const message = `The cloud ${name} cannot initialize the node: ${plan.problem}`;
+        const message = `The node cannot be initialized from the cloud ${name}: ${plan.problem}`;
         loop.recorder.record(node, 'Warning', 'NotInitialized', message);
         return { requeueAfterMs: retryMs };
       }

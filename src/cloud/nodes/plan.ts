@@ -41,8 +41,15 @@ export function identityOf({ metadata, spec, status }: Node): NodeIdentity {
 export function planNode(node: Node, machine: Machine | undefined): NodePlan {
   const isNew = isUninitialized(node);
   if (!machine || machine.state === 'gone')
-    return isNew ? { problem: machine ? 'there is no such machine' : 'it does not know the machine' } : {};
-  if (isNew && !node.spec?.providerID && !machine.providerId) return { problem: 'it gives the machine no provider id' };
+    return isNew
+      ? {
+          problem: machine
+            ? "the cloud reports that the node's machine does not exist"
+            : "the cloud does not know the node's machine",
+        }
+      : {};
+  if (isNew && !node.spec?.providerID && !machine.providerId)
+    return { problem: 'the cloud reports no provider ID for the machine' };
   const addresses = addressesOf(node, machine.addresses ?? []);
   if (typeof addresses === 'string') return isNew ? { problem: addresses } : {};
   const changed = addresses.length > 0 && !isDeepStrictEqual(addresses, node.status?.addresses ?? []);
@@ -82,7 +89,8 @@ function addressesOf({ metadata, status }: Node, ofMachine: readonly NodeAddress
   const first: NodeAddress[] = [];
   for (const own of provided.split(',')) {
     const found = all.filter(({ address }) => sameAddress(address, own.trim()));
-    if (found.length === 0) return `it does not list ${own.trim()}, the address on which the node's agent listens`;
+    if (found.length === 0)
+      return `the machine's addresses do not include ${own.trim()}, on which the node's agent listens`;
     first.push(...found);
   }
   const types = new Set(first.map(({ type }) => type));

@@ -15,7 +15,7 @@ const workers = 8;
 
 const skews = metrics.histogram({
   name: 'cronjob_controller_job_creation_skew_duration_seconds',
-  help: 'Time between when a Job was due and when it was created.',
+  help: 'Time between when a Job was due and when it was created, in seconds.',
   buckets: Array.from({ length: 10 }, (_, index) => 2 ** index),
 });
 

@@ -84,7 +84,7 @@ function nextStartOf(
     events.push(['Warning', 'TooManyMissedTimes', message]);
   }
   if (spec?.concurrencyPolicy === 'Forbid' && active.length > 0) {
-    const message = 'Not started: the previous Job is still running, and concurrencyPolicy is Forbid';
+    const message = 'No Job was started: the previous Job is still running, and concurrencyPolicy is Forbid';
     return { nextMs, events: [['Normal', 'JobAlreadyActive', message]] };
   }
   return { startMs: lastMs, nextMs, events };
@@ -92,7 +92,7 @@ function nextStartOf(
 
 /** The event for a schedule that is never due, such as February 30. */
 function never(schedule: string): CronJobEvent {
-  return ['Warning', 'InvalidSchedule', `invalid schedule: ${schedule} : it names a date that no year has`];
+  return ['Warning', 'InvalidSchedule', `invalid schedule: ${schedule} : the date never occurs`];
 }
 
 export function referenceTo({ metadata }: Job): ObjectReference {

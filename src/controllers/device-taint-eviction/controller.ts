@@ -168,7 +168,9 @@ class DeviceTaintEviction implements Runnable {
     await this.#claims.patch(claim, { metadata }).catch((error: unknown) => {
       if (!isReason(error, 'Forbidden')) throw error;
       this.#isSavingForbidden = true;
-      this.#context.logger.warn('no permission to patch ResourceClaims: device tolerations restart with each leader');
+      this.#context.logger.warn(
+        'the controller may not patch ResourceClaims, so the tolerationSeconds of device taints start over with each new leader',
+      );
     });
   }
 

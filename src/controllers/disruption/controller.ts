@@ -23,7 +23,7 @@ const workers = 4;
 /** The recompute interval of a budget whose pods have a controller that is not watched or could not be read. */
 const rereadMs = 30_000;
 const unmanagedPods =
-  'Some selected pods have no controller, so maxUnavailable and percentages cannot count them. Use a number as minAvailable.';
+  'Some selected pods have no controller, so maxUnavailable and percentages cannot count them. Set minAvailable to an integer instead.';
 
 export function disruptionController(context: ControllerContext, custom?: CustomResources): Runnable {
   const kind = {

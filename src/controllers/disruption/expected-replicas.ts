@@ -35,7 +35,7 @@ export function expectedReplicas(pods: readonly Pod[], scalable: Scalable): Expe
     const owner = find(reference, key, scalable);
     if (owner === 'unknown kind') {
       const { kind, name } = reference;
-      return { problem: `${kind} "${name}", the controller of pod "${pod.metadata?.name}", has no scale` };
+      return { problem: `${kind} "${name}", the controller of pod "${pod.metadata?.name}", has no scale subresource` };
     }
     if (owner?.metadata?.uid !== reference.uid) {
       if (!isActive(pod)) continue;
