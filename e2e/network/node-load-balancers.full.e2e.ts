@@ -126,7 +126,7 @@ test('a Service does not take over a port that is in use, and each conflict caus
   await expect.poll(conflicts, { timeout: 60_000, interval: 1_000 }).toEqual({
     git: [expect.stringContaining('TCP/22 is in use by a program of the host on m3')],
     second: [expect.stringContaining('TCP/8000 belongs to the Service default/web')],
-    api: [expect.stringContaining('TCP/6443 is a port of Trimast')],
+    api: [expect.stringContaining('TCP/6443 is reserved for Trimast')],
     mapped: [expect.stringContaining('TCP/8004 is in use as a hostPort on m3')],
   });
 }, 600_000);

@@ -109,6 +109,8 @@ describe('createCloud', () => {
     };
     expect(await list()).toHaveLength(2);
     pages.x!.nextPage = 'x';
-    expect(await list()).toEqual(new CloudError('the list of routes does not end'));
+    expect(await list()).toEqual(
+      new CloudError("the cloud provider's list of routes repeats a page token or has too many pages"),
+    );
   });
 });

@@ -64,9 +64,9 @@ test('the status lists the virtual address and the ready nodes that serve every 
 });
 
 test.each([
-  [service('api', [6443]), 'TCP/6443 is a port of Trimast'],
+  [service('api', [6443]), 'TCP/6443 is reserved for Trimast'],
   [service('high', [30_080]), 'range of node ports'],
-  [service('fixed', [80], { loadBalancerIP: '192.0.2.9' }), 'asks for a specific address'],
+  [service('fixed', [80], { loadBalancerIP: '192.0.2.9' }), 'requests a specific address'],
   [service('many', [...Array(1_001).keys()]), 'at most 1000 ports'],
 ])('the Service $metadata.name gets no ports or addresses, and a reason', (subject, message) => {
   expect(plan(subject, [])).toEqual({

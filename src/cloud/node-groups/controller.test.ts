@@ -83,8 +83,8 @@ it('falls back to another group when one cannot grow, and records events for bot
   await pass(1_000, 5);
   expect(calls).toEqual(['spot grows to 1', 'sure grows to 1']);
   expect(events()).toEqual([
-    'FailedToScaleUpGroup: spot cannot be scaled up: no machines of this type left',
-    'TriggeredScaleUp: The pod does not fit on any node: sure grows to 1',
+    'FailedToScaleUpGroup: Node group spot cannot be scaled up: no machines of this type left',
+    'TriggeredScaleUp: The pod does not fit on any node, so node group sure grows to size 1',
   ]);
 });
 
@@ -94,7 +94,7 @@ it("records one event with each group's reason for a pod that fits no group", as
   await pass(10_000, 12);
   expect(calls).toEqual([]);
   expect(events()).toEqual([
-    'NotTriggerScaleUp: No node group has a machine for the pod. small: Insufficient cpu; full: Insufficient cpu',
+    'NotTriggerScaleUp: No node group can add a machine that fits the pod. small: Insufficient cpu; full: Insufficient cpu',
   ]);
 });
 

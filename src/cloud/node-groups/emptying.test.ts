@@ -72,7 +72,7 @@ it.each([
     'a wish of its own',
     { annotations: { 'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false' } },
     [],
-    'pod default/p must not be evicted (cluster-autoscaler.kubernetes.io/safe-to-evict)',
+    'pod default/p must not be evicted (cluster-autoscaler.kubernetes.io/safe-to-evict is "false")',
   ],
 ])('does not drain a node whose pod has %s, and reports the reason', async (_, metadata, budgets, why) => {
   const pods = [pod('a', 'p', metadata), pod('b', 'q', { cpu: '2', labels: {} })];

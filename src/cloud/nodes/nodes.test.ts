@@ -51,14 +51,14 @@ describe('planNode', () => {
     ]);
     const elsewhere = { [providedAddressAnnotation]: '10.0.0.2' };
     expect(planNode(node(undefined, { annotations: elsewhere }), machine)).toEqual({
-      problem: "it does not list 10.0.0.2, the address on which the node's agent listens",
+      problem: "the machine's addresses do not include 10.0.0.2, on which the node's agent listens",
     });
   });
 
   it("leaves a Node uninitialized while the cloud's data is incomplete, and reports the reason", () => {
     expect(planNode(node(), undefined).problem).toContain('does not know');
-    expect(planNode(node(), { node: 'n', state: 'gone' }).problem).toContain('no such machine');
-    expect(planNode(node(), { node: 'n', state: 'running' }).problem).toContain('no provider id');
+    expect(planNode(node(), { node: 'n', state: 'gone' }).problem).toContain('does not exist');
+    expect(planNode(node(), { node: 'n', state: 'running' }).problem).toContain('no provider ID');
   });
 
   it('updates only the addresses of an initialized Node, and never to an empty list', () => {

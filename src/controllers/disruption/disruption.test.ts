@@ -122,7 +122,7 @@ describe('expectedReplicas', () => {
     const pod = podOf({ name: 'p' });
     pod.metadata!.ownerReferences = [{ apiVersion: 'batch/v1', kind: 'Job', name: 'x', uid: 'u', controller: true }];
     const { problem } = expectedReplicas([pod], scalable) as { problem: string };
-    expect(problem).toBe('Job "x", the controller of pod "p", has no scale');
+    expect(problem).toBe('Job "x", the controller of pod "p", has no scale subresource');
   });
 });
 
