@@ -1,6 +1,6 @@
 /**
  * Computes a JSON merge patch (RFC 7386) from the last applied, the desired and the live object. Lists are replaced
- * whole. It is a released export; `trimast apply` uses `three-way-patch.ts`.
+ * whole. This module is kept because earlier releases export it; `trimast apply` uses `three-way-patch.ts`.
  */
 
 type Json = unknown;

@@ -1,4 +1,4 @@
-/** The commands that resemble kubectl's, against a real API server. */
+/** Tests the kubectl-like commands against a real API server. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

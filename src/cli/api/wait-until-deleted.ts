@@ -7,8 +7,8 @@ import { typeName } from './results.ts';
 const quietMs = 5_000;
 
 /**
- * Waits until the object with this `uid` is gone, even if a new one has taken its name. @throws CliError when `timeout`
- * aborts
+ * Waits until the object with this `uid` is gone, even if a new one has taken its name. It only warns if the server
+ * does not allow the list or watch. @throws CliError when `timeout` aborts
  */
 export async function waitUntilDeleted(
   session: ApiSession,

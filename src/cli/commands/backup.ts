@@ -1,6 +1,6 @@
 /**
- * `trimast backup create|list|verify`: saves the state of a running cluster as one file, in a directory or in
- * S3-compatible storage.
+ * `trimast backup create|list|verify`. A backup is the state of a running cluster in one file, which is kept in a
+ * directory or in S3-compatible storage.
  */
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';

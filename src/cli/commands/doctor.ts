@@ -1,4 +1,7 @@
-/** `trimast doctor [--bundle [FILE]]`: checks the hosts and the paths between them. Exit code 1 if a check fails. */
+/**
+ * `trimast doctor [--bundle [FILE]]`: checks the hosts and the network paths between them. The exit code is 1 if a
+ * check fails.
+ */
 import { writeFile } from 'node:fs/promises';
 import { diagnose } from '../../doctor/diagnose.ts';
 import { findingsOf, renderFinding } from '../../doctor/findings.ts';

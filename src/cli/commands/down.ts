@@ -22,8 +22,8 @@ import { Progress } from '../progress.ts';
 
 const graceMs = 8_000;
 /**
- * The entries that `--purge` removes. Backups and all other files stay, since the directory may have belonged to the
- * user before.
+ * The entries that `--purge` removes. Backups and all other files stay, since the directory may also contain the user's
+ * own files.
  */
 const purged = ['cluster.json', 'kubeconfig', 'pki', 'config', 'run', 'logs', 'data', 'images', 'manifests'];
 

@@ -70,8 +70,8 @@ const encode = (text: string) => Buffer.from(text).toString('base64');
 const isBucket = (place: string | undefined): place is string => place?.startsWith('s3://') === true;
 
 /**
- * Settings that are not given keep their values. If a new destination, key or password fails and the previous settings
- * worked, they are restored.
+ * Settings that are not given keep their values. If a new destination, key or password fails, the previous settings are
+ * restored, provided that they worked.
  */
 export async function volumeBackupEnable(options: EnableOptions): Promise<void> {
   const scheduled = reachCluster(options).backup;
@@ -165,8 +165,8 @@ function planSpec(options: EnableOptions, old: VolumeBackupPolicy | undefined, s
 }
 
 /**
- * Tests the bucket from this host. Returns whether the keys also reach the state backups, or undefined if that is
- * unknown. Only a denial is fatal, since nodes may have another route to the bucket.
+ * Tests the bucket from this host. Returns whether the keys also give access to the state backups, or undefined if that
+ * is unknown. Only a denial is fatal, since nodes may have another route to the bucket.
  */
 async function tryBucket(bucket: Bucket, state: Bucket | undefined, onlyReads: boolean): Promise<boolean | undefined> {
   const place = `${bucket.to} at ${bucket.s3.endpoint}`;
@@ -258,8 +258,9 @@ async function writeSecret(client: HttpClient, change: (old: Secret | undefined)
 }
 
 /**
- * Takes a state backup. Until the repository password is stored off the hosts, losing them would lose the volume
- * backups too.
+ * Takes a state backup, which contains the repository password. Otherwise, losing all hosts would make the volume
+ * backups unreadable. If no bucket is scheduled for state backups and the keys are limited to volume backups, it only
+ * tells the user to take the backup.
  */
 async function backUpPassword(
   options: EnableOptions,

@@ -1,4 +1,6 @@
-/** Shell completion. The scripts are generated from the command tree, and start no process when they complete. */
+/**
+ * Shell completion. The scripts are generated from the command tree, and start no process when the user presses Tab.
+ */
 import type { Command } from 'commander';
 import { bashScript } from './bash.ts';
 import { fishScript } from './fish.ts';

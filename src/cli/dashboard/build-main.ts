@@ -1,4 +1,4 @@
-/** The child process of `ensurePages`. */
+/** The entry point of the child process that `ensurePages` starts. */
 import { buildPages } from './build-pages.ts';
 
 await buildPages();

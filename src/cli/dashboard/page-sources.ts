@@ -1,4 +1,4 @@
-/** Where the dashboard's sources are, where its build goes, and whether the two match. */
+/** Locates the dashboard's sources and its build, and checks whether the build is current. */
 import { createHash } from 'node:crypto';
 import { existsSync, globSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
