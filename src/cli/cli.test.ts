@@ -49,7 +49,7 @@ describe('trimast', () => {
     expect(down.code).toBe(0);
   });
 
-  it('lists the members when the given name is unknown', async () => {
+  it('kill lists the members when the given name is unknown', async () => {
     const dir = mkdtempSync(join(folder, 'c-'));
     const paths = new ClusterPaths(dir);
     const shape = { masters: 1, workers: 1, hollow: 0, runtime: 'hollow', occupied: [] } as const;
@@ -81,7 +81,7 @@ describe('trimast', () => {
     expect(stderr).toMatch(/master-1 would not start again, so nothing was stopped: .*ca\.crt, which does not exist/);
   });
 
-  it('rejects an invalid configuration, naming the file and the field', async () => {
+  it('lb rejects a configuration that lacks a required field, and names the file and the field', async () => {
     const file = join(folder, 'lb.json');
     writeFileSync(file, '{"listen":"127.0.0.1:0","backends":[]}');
     const result = await trimast('lb', '--config', file);
@@ -99,7 +99,7 @@ describe('readConfigFile', () => {
     expect(config).toEqual({ tls: { caFile: join(folder, 'pki/ca.crt'), keyFile: '/abs/key' }, name: 'pki' });
   });
 
-  it('names the file when it is not a JSON object', () => {
+  it('names the file in the error when its content is not a JSON object', () => {
     const file = join(folder, 'wrong.json');
     writeFileSync(file, '[]');
     expect(() => readConfigFile(file, { required: [], paths: [] })).toThrow(file);
@@ -117,7 +117,7 @@ describe('lastLines', () => {
 });
 
 describe('readable', () => {
-  it('turns a structured line into text and leaves others alone', () => {
+  it('formats a JSON log line as text, and leaves other lines unchanged', () => {
     const line = '{"level":50,"time":0,"component":"raft","term":3,"msg":"disk is full"}';
     expect(readable(line)).toBe('00:00:00.000 error raft: disk is full {"term":3}');
     expect(readable('Error: plain')).toBe('Error: plain');

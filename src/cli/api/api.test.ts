@@ -34,7 +34,7 @@ describe('applyPatch', () => {
 });
 
 describe('parseManifests', () => {
-  it('parses typed lists, merge keys and numbers as kubectl does', () => {
+  it('flattens typed lists, and parses YAML merge keys and octal numbers', () => {
     const list =
       'apiVersion: v1\nkind: ConfigMapList\nitems:\n- {apiVersion: v1, kind: ConfigMap, metadata: {name: l1}}';
     expect(parseManifests(list, 'f').map(({ kind, metadata }) => [kind, metadata.name])).toEqual([['ConfigMap', 'l1']]);
@@ -43,13 +43,13 @@ describe('parseManifests', () => {
     expect(parseManifests(merged, 'f')[0]).toMatchObject({ metadata: { annotations: { app: 'web' } }, mode: 256 });
   });
 
-  it('reads several documents, lists, JSON, and skips empty ones', () => {
+  it('reads multiple documents, Lists and JSON, and skips empty documents', () => {
     const one = (name: string) => `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"${name}"}}`;
     const text = `---\n# nothing\n---\n${one('a')}\n---\napiVersion: v1\nkind: List\nitems: [${one('b')}, ${one('c')}]\n`;
     expect(parseManifests(text, 'f').map((object) => object.metadata.name)).toEqual(['a', 'b', 'c']);
   });
 
-  it('reports the error and the file name', () => {
+  it('rejects a missing field or a syntax error, and names the file', () => {
     expect(() => parseManifests('kind: Pod\nmetadata: { name: a }\n', 'x.yaml')).toThrow(
       'x.yaml: apiVersion is missing',
     );

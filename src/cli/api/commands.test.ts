@@ -50,12 +50,12 @@ describe('delete', () => {
     ['secret/a', ['secret/']],
     ['secret', ['a', 'secret/b']],
     ['secret', ['a', '.']],
-  ])('refuses %s %j before it deletes anything', async (typed, names) => {
+  ])('rejects the invalid arguments %s %j, and deletes nothing', async (typed, names) => {
     await expect(deleteObjects(typed, names, { kubeconfig })).rejects.toMatchObject({ exitCode: 2 });
     expect(await remaining()).toEqual(['a', 'b', 'c']);
   });
 
-  it('refuses a file that contradicts --namespace or comes with names', async () => {
+  it('rejects -f together with a different --namespace or with object names, and deletes nothing', async () => {
     const options = fileOf(secret('a'));
     await expect(deleteObjects(undefined, [], { ...options, namespace: 'staging' })).rejects.toThrow('is staging');
     await expect(deleteObjects('secret', ['b'], options)).rejects.toThrow('not both');

@@ -3,7 +3,7 @@ import { schedulerRules } from './scheduler-rules.ts';
 
 const kind = 'apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n';
 
-test('uses the scheduler configuration of a master, and falls back to the default with a note if reading it is forbidden', async () => {
+test('uses the scheduler configuration that a master reports, or else the default, with a note if the request fails', async () => {
   const notes: string[] = [];
   const ask = (answer: () => string) => schedulerRules({ raw: async () => answer() }, (note) => void notes.push(note));
   const own = await ask(() =>

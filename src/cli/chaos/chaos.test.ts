@@ -15,7 +15,7 @@ test('encodes the control file in the layout that the fault library reads', () =
   expect([slow.readInt32LE(8), slow.readInt32LE(12), slow.readInt32LE(16)]).toEqual([0, 0, 20_000]);
 });
 
-test('rewrites the control file, and creates its directory', () => {
+test('creates the directory of the control file, and overwrites the file on a second write', () => {
   const folder = mkdtempSync(join(tmpdir(), 'trimast-faults-'));
   try {
     const file = join(folder, 'sub/master-1.faults');
@@ -34,7 +34,7 @@ test('parseDuration accepts durations with a unit and rejects a bare number', ()
   expect(() => parseDuration('--duration', '10')).toThrow('--duration 10: expected a duration such as 90s, 10m or 1h');
 });
 
-test('watches are checked for staleness only with --max-stale', () => {
+test('parseLimits sets a staleness limit only with --max-stale, and defaults --max-gap to 15 s', () => {
   expect(parseLimits({ rate: 150 })).toEqual({ maxGapMs: 15_000 });
   expect(parseLimits({ rate: 150, maxGap: '2s' })).toEqual({ maxGapMs: 2_000 });
   expect(parseLimits({ rate: 150, maxStale: '10s' })).toEqual({ maxGapMs: 15_000, maxStaleMs: 10_000 });

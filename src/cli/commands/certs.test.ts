@@ -20,12 +20,12 @@ beforeEach(() => {
 });
 afterEach(() => vi.restoreAllMocks());
 
-it('following a CA rotation fails for a user who is not an administrator', async () => {
+it('"certs authority follow" fails if its first request is forbidden', async () => {
   send.mockRejectedValueOnce(forbidden);
   await expect(authorityFollow({})).rejects.toBe(forbidden);
 });
 
-it('an administrator who is refused during a CA rotation keeps following it', async () => {
+it('"certs authority drop-old" retries after a Forbidden response once its first request was accepted', async () => {
   send.mockResolvedValueOnce(done).mockRejectedValueOnce(forbidden);
   await authorityDropOld({});
   expect(send).toHaveBeenCalledTimes(3);

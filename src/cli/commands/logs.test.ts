@@ -18,10 +18,13 @@ vi.mock('../reach/index.ts', () => ({
   }),
 }));
 
-it.each([0, 2, 2_000, 5_000])("--tail %i prints that many of a component's last lines, or all", async (tail) => {
-  using stdout = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
-  await logs('master-1', undefined, { tail });
-  const printed = stdout.mock.calls.map(([text]) => text);
-  expect(printed.length).toBe(Math.min(tail, lines.length));
-  expect(printed).toEqual(lines.slice(lines.length - printed.length));
-});
+it.each([0, 2, 2_000, 5_000])(
+  "--tail %i prints that many of a component's last lines, or the whole log if it is shorter",
+  async (tail) => {
+    using stdout = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+    await logs('master-1', undefined, { tail });
+    const printed = stdout.mock.calls.map(([text]) => text);
+    expect(printed.length).toBe(Math.min(tail, lines.length));
+    expect(printed).toEqual(lines.slice(lines.length - printed.length));
+  },
+);

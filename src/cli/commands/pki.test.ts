@@ -31,7 +31,7 @@ afterAll(() => {
   rmSync(pki, { recursive: true });
 });
 
-it('init names only the files that it has created', async () => {
+it('init reports which files it created, or that nothing was changed', async () => {
   const directory = join(pki, 'init');
   const initWithout = async (...files: string[]) => {
     for (const file of files) rmSync(join(directory, file));
@@ -44,7 +44,7 @@ it('init names only the files that it has created', async () => {
   expect(await initWithout('ca.crt')).toContain('ca.crt and ca.key.');
 });
 
-it('a kubeconfig has exactly the requested groups', async () => {
+it("a user's certificate with different groups is not reused for a kubeconfig, and --force reissues it with the requested group", async () => {
   await pkiIssueUser('bob', { ...options, group: ['system:masters', 'a, b'] });
   await pkiIssueUser('bob', { ...options, group: ['a, b', 'system:masters'] });
   const viewer = { ...options, group: ['viewers'], server: '127.0.0.1:6443' };
@@ -54,19 +54,22 @@ it('a kubeconfig has exactly the requested groups', async () => {
   expect(new X509Certificate(read('bob.crt')).toLegacyObject().subject.O).toBe('viewers');
 });
 
-it('a certificate that outlives --days is not reused', async () => {
+it("issuing fails if the user's existing certificate is valid for longer than --days", async () => {
   await pkiIssueUser('carol', options);
   await expect(pkiIssueUser('carol', { ...options, days: 7 })).rejects.toThrow('longer than 7 days');
 });
 
-it.each(['admin', 'service-account', 'ca'])('the key "%s" is neither issued to a user nor replaced', async (name) => {
-  const key = read(`${name}.key`);
-  for (const force of [false, true])
-    await expect(pkiIssueUser(name, { ...options, force })).rejects.toThrow('another name');
-  expect(read(`${name}.key`)).toBe(key);
-});
+it.each(['admin', 'service-account', 'ca'])(
+  'a user cannot be named "%s", even with --force, and the existing key is unchanged',
+  async (name) => {
+    const key = read(`${name}.key`);
+    for (const force of [false, true])
+      await expect(pkiIssueUser(name, { ...options, force })).rejects.toThrow('another name');
+    expect(read(`${name}.key`)).toBe(key);
+  },
+);
 
-it("without --pki, a master uses its cluster's CA unless there is one in the default directory", () => {
+it('without --pki, the default directory is used unless it has no CA and this host is a master', () => {
   const paths = new MachinePaths(join(pki, 'root'));
   const missing = join(pki, 'none');
   expect(findPki(missing, paths)).toBe(missing);
@@ -76,7 +79,7 @@ it("without --pki, a master uses its cluster's CA unless there is one in the def
   expect(findPki(pki, paths)).toBe(pki);
 });
 
-it('init keeps every ca.key that has no ca.crt under another name, and warns', async () => {
+it('init keeps a ca.key that has no ca.crt under a new name, and prints that name', async () => {
   using stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   const directory = join(pki, 'key-only');
   await pkiInit({ pki: directory, name: 'c' });

@@ -18,16 +18,19 @@ test('restore prints the restore commands to choose from, and exits with 2 if it
     });
 });
 
-test('restore names every command of the manual page', () => {
+test('restore names every command in docs/operate/which-restore.md', () => {
   const page = readFileSync(join(import.meta.dirname, '../../../docs/operate/which-restore.md'), 'utf8');
   const commands = page.match(/(?<=`)trimast [^`]+/g) ?? [];
   expect(commands.length).toBeGreaterThan(8);
   for (const command of commands) expect(restoreChoices).toContain(command);
 });
 
-test.each([...new Set(restoreChoices.match(/(?<=^ {2}trimast ).*/gm))])('the CLI accepts "%s"', (line) => {
-  const program = createProgram();
+test.each([...new Set(restoreChoices.match(/(?<=^ {2}trimast ).*/gm))])(
+  'the CLI accepts the suggested command "%s"',
+  (line) => {
+    const program = createProgram();
 
-  for (const command of allCommands(program)) command.action(() => undefined);
-  expect(() => program.parse(line.split(' '), { from: 'user' })).not.toThrow();
-});
+    for (const command of allCommands(program)) command.action(() => undefined);
+    expect(() => program.parse(line.split(' '), { from: 'user' })).not.toThrow();
+  },
+);

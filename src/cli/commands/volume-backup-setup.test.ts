@@ -93,7 +93,7 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-test("warns when it reuses the state backups' keys, and keeps the endpoint and CA when given limited keys", async () => {
+test("warns when it reuses the state backups' keys, and keeps the endpoint and CA when only the keys are replaced", async () => {
   expect(printed).toContain('also reach the state backups');
   const before = repository();
   expect(before).toMatchObject({ url: `s3:${server.endpoint}/bucket/prod/volumes`, ca: 'CA' });
@@ -109,7 +109,7 @@ test('bucket keys that the S3 server rejects are not saved', async () => {
   expect(stored).toEqual(before);
 });
 
-test('a bucket that this host cannot reach is saved with a warning, and tried by a node', async () => {
+test('a bucket that this host cannot reach is saved with a warning', async () => {
   const closed = new TestS3Server();
   await closed.listen();
   const { endpoint } = closed;
@@ -121,7 +121,7 @@ test('a bucket that this host cannot reach is saved with a warning, and tried by
   expect(printed).toContain('from this machine');
 }, 60_000);
 
-test('settings that fail on the node are rolled back, and no password is discarded', async () => {
+test('settings that fail on the node are rolled back, and the rejected password stays in the Secret', async () => {
   const before = repository();
   const options = { passwordFile: file('password', 'other'), s3Credentials: keysOf('limited'), keep: 1 };
   await expect(volumeBackupEnable(options)).rejects.toThrow(/wrong password\nThe previous settings are back/);

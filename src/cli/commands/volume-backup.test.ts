@@ -121,7 +121,7 @@ test('status prints the times of the last check and trial restore on a separate 
   ]);
 });
 
-test('status prints notes', () => {
+test('status prints the notes of the backup health report', () => {
   const health = { to: '/b', schedule: '24h', claims: 0, backedUp: 0, problems: [], notes: ['inherited'] };
   expect(renderBackupHealth(health)).toContain('\ninherited\n');
 });
@@ -152,7 +152,7 @@ test('at a terminal, a restore asks for confirmation only if the backup is doubt
   expect(confirmRecovery).toHaveBeenCalledOnce();
 });
 
-test('a backup of a re-created claim is compared with the measured size of an unverified one', async () => {
+test("a re-created claim's backup is chosen by default only if the former claim's unverified backup has a known, similar size", async () => {
   const old = backUp(9, 'unverified', 'former');
   const id = backUp(1, { dataBytes: 40 * mib });
   await expect(volumeBackupRestore(['a'], {})).rejects.toThrow('--snapshot');
@@ -173,7 +173,7 @@ test("another cluster's backup is not chosen by default while this cluster has i
   expect(restored()).toEqual([foreign, foreign]);
 });
 
-test('the backup of a claim that was emptied and kept its UID is restored only with --snapshot', async () => {
+test('the backup of a claim that was emptied and kept its UID is not restored by default, and the error suggests --snapshot', async () => {
   backUp(9);
   const shrunk = backUp(8, { dataBytes: 30 * mib });
   await volumeBackupRestore([], { allNamespaces: true });
@@ -225,7 +225,7 @@ test("--from in the cluster's bucket keeps that bucket's endpoint", async () => 
   expect(world.url).toBe('s3:https://store.test/bucket/old/volumes');
 });
 
-test('a claim whose data shrank is restored with a warning, unless its backup is live and the drop is recent', async () => {
+test('a backup with far less data than an earlier one is restored with a warning, but refused if it is live and closely follows the drop', async () => {
   const large = backUp(9);
   const small = backUp(8, { dataBytes: 100_000 });
   await volumeBackupRestore([], { allNamespaces: true, yes: true });
