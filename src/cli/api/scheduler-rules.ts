@@ -15,7 +15,9 @@ export async function schedulerRules(
   try {
     status = JSON.parse(await client.raw('/debug/status'));
   } catch (error) {
-    tell(`Using the default scheduler configuration, because the cluster's could not be read: ${describeError(error)}`);
+    tell(
+      `Using the default scheduler configuration, because the cluster's configuration could not be read: ${describeError(error)}`,
+    );
     return undefined;
   }
   const { schedulerConfiguration: text } = status;

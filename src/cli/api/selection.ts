@@ -48,16 +48,16 @@ export async function resolveQueries(
   const { filename, recursive, all, allNamespaces } = options;
   const filter = options.selector ? '--selector' : options.fieldSelector ? '--field-selector' : undefined;
   const wide = filter ?? (all ? '--all' : undefined);
-  if (filter && all) throw usageError(`give either ${filter} or --all, not both`);
+  if (filter && all) throw usageError(`use either ${filter} or --all, not both`);
   if (filename) {
-    if (args.length > 0) throw usageError('give either a resource and names or -f FILE, not both');
-    if (wide || allNamespaces) throw usageError(`give either ${wide ?? '--all-namespaces'} or -f FILE, not both`);
+    if (args.length > 0) throw usageError('use either a resource type with names or -f FILE, not both');
+    if (wide || allNamespaces) throw usageError(`use either ${wide ?? '--all-namespaces'} or -f FILE, not both`);
     return Promise.all(readManifests(filename, recursive).map((manifest) => session.locate(manifest)));
   }
   if (recursive) throw usageError('--recursive needs -f DIRECTORY');
   const queries: Query[] = [];
   for (const { resource: type, name } of parseTargets(args)) {
-    if (name !== undefined && wide) throw usageError(`give either names or ${wide}, not both`);
+    if (name !== undefined && wide) throw usageError(`use either object names or ${wide}, not both`);
     for (const resource of await session.resourcesOf(type)) {
       if (name !== undefined && allNamespaces && resource.namespaced)
         throw usageError('an object cannot be selected by name with --all-namespaces');

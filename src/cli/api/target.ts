@@ -10,12 +10,13 @@ export interface Target {
 export function parseTarget(typed: string, name: string | undefined): Target {
   const slash = typed.indexOf('/');
   if (slash < 0) return { resource: typed, name: name === undefined ? undefined : checkName(name) };
-  if (name !== undefined) throw new CliError(`"${typed} ${name}": give the name once`, { exitCode: 2 });
+  if (name !== undefined)
+    throw new CliError(`"${typed} ${name}": specify the name only once, as TYPE/NAME or TYPE NAME`, { exitCode: 2 });
   return { resource: typed.slice(0, slash), name: checkName(typed.slice(slash + 1)) };
 }
 
 function checkName(name: string): string {
   if (isPathName(name) && !name.includes('/')) return name;
-  const problem = name === '' ? 'the object name is empty' : `"${name}" is not an object name`;
-  throw new CliError(`${problem}: give RESOURCE NAME or RESOURCE/NAME`, { exitCode: 2 });
+  const problem = name === '' ? 'the object name is empty' : `"${name}" is not a valid object name`;
+  throw new CliError(`${problem}: use TYPE NAME or TYPE/NAME`, { exitCode: 2 });
 }

@@ -24,7 +24,7 @@ export async function waitUntilDeleted(
   } catch (error) {
     if (timeout?.aborted) throw new CliError(`timed out waiting for ${label} to be removed; its deletion continues`);
     if (!isReason(error, 'Forbidden') && !isReason(error, 'MethodNotAllowed')) throw error;
-    session.warn(`cannot wait for ${label}: ${(error as Error).message}`);
+    session.warn(`cannot wait for the removal of ${label}: ${(error as Error).message}`);
   } finally {
     clearTimeout(timer);
   }

@@ -77,7 +77,9 @@ async function startRelay(options: LinkDelayOptions): Promise<() => Promise<void
   await new Promise((resolve, reject) => {
     relay.stdout.once('data', resolve);
     relay.once('error', reject);
-    relay.once('close', () => reject(new CliError(`delay ${device} in ${namespacePath}: ${stderr.trim()}`)));
+    relay.once('close', () =>
+      reject(new CliError(`cannot add a delay to ${device} in ${namespacePath}: ${stderr.trim()}`)),
+    );
   });
   return async () => {
     relay.stdin.destroy();
@@ -89,7 +91,7 @@ async function deleteQdisc({ namespacePath, device }: LinkDelayOptions, qdisc: '
   const tc = (line: string) => tryRun('nsenter', batch(namespacePath, 'tc'), `${line}\n`);
   const { exitCode, stderr } = await tc(`qdisc delete dev ${device} ${qdisc}`);
   if (exitCode !== 0 && /netem|clsact/.test((await tc(`qdisc show dev ${device}`)).stdout))
-    throw new CliError(`remove the delay of ${device} in ${namespacePath}: ${stderr.trim()}`);
+    throw new CliError(`cannot remove the delay from ${device} in ${namespacePath}: ${stderr.trim()}`);
 }
 
 function batch(namespacePath: string, program: 'ip' | 'tc'): string[] {

@@ -61,7 +61,8 @@ export async function addonShow(name: string, options: ApiOptions): Promise<void
   checkName(name);
   const addon = await withClient(options, (client) => findAddon(client, name));
   const builtIn = addon?.spec.manifests ? undefined : findBuiltIn(name);
-  if (!addon && !builtIn) throw new CliError(`there is no add-on "${name}"; "trimast addon list" shows all`);
+  if (!addon && !builtIn)
+    throw new CliError(`there is no add-on "${name}"; run "trimast addon list" to see the available add-ons`);
   const { status, message } = rowOf(name, addon);
   printLine(`${name}: ${status}${message && `: ${message}`}`);
   const values = Object.entries(builtIn?.options ?? {}).map(([key, option]) => {
@@ -83,12 +84,14 @@ export async function addonEnable(name: string, options: EnableOptions): Promise
   const builtIn = findBuiltIn(name);
   const given = readSettings(options);
   if (!builtIn && !options.filename)
-    throw usageError(`there is no built-in add-on "${name}" (only ${builtInNames}); give your own manifests with -f`);
+    throw usageError(
+      `there is no built-in add-on "${name}" (available: ${builtInNames}); to install your own manifests, use -f`,
+    );
   if (!builtIn && given.length > 0) throw usageError('--set applies only to built-in add-ons');
   const skipped: string[] = [];
   const skip = (file: string) => {
     skipped.push(file);
-    process.stderr.write(`${file} is left out, because ${file}.skip exists\n`);
+    process.stderr.write(`${file} is skipped, because ${file}.skip exists\n`);
   };
   const manifests = options.filename && (readManifests(options.filename, true, skip) as Manifest[]);
   await withClient(options, async (client) => {
@@ -98,7 +101,7 @@ export async function addonEnable(name: string, options: EnableOptions): Promise
     if (manifests && builtIn && !old?.spec.manifests)
       throw usageError(`"${name}" is a built-in add-on; choose another name for your manifests`);
     if (!manifests && old?.spec.manifests)
-      throw usageError(`add-on "${name}" consists of your own manifests; give them with -f`);
+      throw usageError(`add-on "${name}" consists of your own manifests; specify them with -f`);
     if (manifests && old && skipped.length > 0) manifests.push(...(await keepSkipped(client, old, manifests)));
     const merged = { ...old?.spec.options, ...Object.fromEntries(given) };
     if (builtIn && !manifests) resolveOptions(builtIn, merged);
@@ -123,7 +126,7 @@ async function keepSkipped(client: HttpClient, old: Addon, wanted: readonly Mani
   const kept = keptManifests(manifests, wanted);
   for (const manifest of kept)
     process.stderr.write(
-      `${manifest.kind} ${manifest.metadata.name} stays installed while a .skip file leaves out a manifest\n`,
+      `${manifest.kind} ${manifest.metadata.name} stays installed, because it may belong to a skipped file\n`,
     );
   return kept;
 }
@@ -145,7 +148,7 @@ export async function addonDisable(name: string, options: WaitOptions): Promise<
   await withClient(options, async (client) => {
     const addon = await findAddon(client, name);
     if (!addon && !findBuiltIn(name))
-      throw new CliError(`there is no add-on "${name}"; "trimast addon list" shows all`);
+      throw new CliError(`there is no add-on "${name}"; run "trimast addon list" to see the available add-ons`);
     if (!addon) return printLine(`${name} is not enabled.`);
     await client.delete(addonResource, { name }, { preconditions: { uid: addon.metadata?.uid } });
     if (options.wait) await waitForAddon(client, addon, 'removed', timeoutMs);
@@ -155,7 +158,7 @@ export async function addonDisable(name: string, options: WaitOptions): Promise<
 
 export function addonImages(names: readonly string[]): void {
   const unknown = names.find((name) => !findBuiltIn(name));
-  if (unknown !== undefined) throw usageError(`there is no built-in add-on "${unknown}" (only ${builtInNames})`);
+  if (unknown !== undefined) throw usageError(`there is no built-in add-on "${unknown}" (available: ${builtInNames})`);
   const chosen = builtInAddons.filter(({ name }) => names.length === 0 || names.includes(name));
   for (const image of new Set(chosen.flatMap(defaultImages))) printLine(image);
 }
@@ -170,7 +173,7 @@ function defaultImages(addon: BuiltInAddon): string[] {
 function checkName(name: string): void {
   if (!namePattern.test(name))
     throw usageError(
-      `"${name}" is not a name for an add-on: use up to 63 lower-case letters, digits and hyphens, with no hyphen at either end`,
+      `"${name}" is not a valid add-on name: use up to 63 lower-case letters, digits and hyphens, with no hyphen at either end`,
     );
 }
 

@@ -23,7 +23,8 @@ export async function agent(options: { config: string }): Promise<void> {
   const read = () => readAgentConfig(options.config);
   const logger = createLogger('agent');
   refuseEmptyFiles([options.config]);
-  if (await catchUp(options.config, read(), logger)) logger.info('this node now gets images from other nodes');
+  if (await catchUp(options.config, read(), logger))
+    logger.info('the registry configuration was updated, so this node can now pull images from other nodes');
   await updateAgentUnit(options.config, logger);
   const config = read();
   refuseEmptyFiles([config.tls.caFile]);

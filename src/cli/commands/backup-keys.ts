@@ -17,7 +17,8 @@ export async function backupKeys(file: string, options: ClusterOptions): Promise
   const { text, elsewhere } = exportKeys(config);
   const { serviceAccountKeyFile, apiServer } = config;
   const keyIds = wrappingKeyIdsOf({ serviceAccountKeyFile, keyFile: apiServer?.encryption?.keyFile });
-  for (const path of elsewhere) process.stderr.write(`Not included, so keep a copy of it too: ${path}\n`);
+  for (const path of elsewhere)
+    process.stderr.write(`The export does not include this file, so keep a separate copy: ${path}\n`);
   if (file === '-') process.stdout.write(text);
   else writeKeysFile(file, text);
   await recordExport(reached, keyIds);
@@ -35,7 +36,7 @@ async function recordExport(reached: ReachedCluster, wrappingKeyIds: string[]): 
     );
   } catch {
     process.stderr.write(
-      'No master recorded this export, so "trimast status" cannot tell whether the file opens new backups.\n',
+      'This export could not be recorded in the cluster, so "trimast status" cannot tell whether these keys decrypt new backups.\n',
     );
   }
 }

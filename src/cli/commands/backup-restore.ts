@@ -45,7 +45,9 @@ export async function backupRestore(source: string, options: RestoreOptions): Pr
     const [ownId, ownEpoch] = own ? [own.id, own.epoch ?? 1] : [];
     const { file, manifest, state, keys } = await findBackupAndKeys(source, options, progress, ownId, ownEpoch);
     if (ownId !== undefined && options.keys !== undefined && manifest.clusterId !== ownId)
-      throw new CliError(`the cluster in ${paths.dir} has its own keys: restore into a new cluster with --dir`);
+      throw new CliError(
+        `the backup is from another cluster, and --keys cannot replace the keys of the cluster in ${paths.dir}: restore into a new cluster with --dir`,
+      );
 
     const { cluster: before, isNew } = await makeCluster(paths, options);
     if (keys && isNew) {
@@ -94,7 +96,7 @@ function whereToRestore(
 ): MachineCluster | { readonly kind: 'folder'; readonly paths: ClusterPaths } {
   if (options.kubeconfig !== undefined)
     throw new CliError(
-      'a restore replaces the data of masters that are down: run it on a master, or "trimast init --from-backup FILE" on a new machine',
+      'a restore needs stopped masters, so it cannot use --kubeconfig: run this command on a master, or run "trimast init --from-backup FILE" on a new machine',
       { exitCode: 2 },
     );
   const paths = clusterPaths(options);
@@ -121,8 +123,8 @@ function refuseRunning(cluster: Cluster, paths: ClusterPaths): void {
   const running = membersOfKind(cluster, 'master').filter(({ name }) => runningProcess(paths.runDir, name));
   if (running.length === 0) return;
   throw new CliError(
-    `${running.map(({ name }) => name).join(', ')} still ${running.length === 1 ? 'runs' : 'run'}: a restore replaces the state of ` +
-      'all masters. Stop the cluster with "trimast down" first, or restore into another one with --dir',
+    `${running.map(({ name }) => name).join(', ')} ${running.length === 1 ? 'is' : 'are'} still running, and a restore replaces the state of` +
+      'all masters. Stop the cluster with "trimast down" first, or restore into another cluster with --dir',
   );
 }
 
@@ -131,7 +133,7 @@ function clearData(cluster: Cluster, paths: ClusterPaths, replace: boolean): str
   const full = folders.filter((folder) => existsSync(folder) && readdirSync(folder).length > 0);
   if (full.length > 0 && !replace) {
     throw new CliError(
-      `${full.join(', ')}: there is data already. Add --replace to move it aside (it is not deleted) and restore`,
+      `there is already data in ${full.join(', ')}. Add --replace to move it aside (it is not deleted) and restore the backup`,
     );
   }
   return folders.flatMap((folder) => setAside(folder, 'before-restore') ?? []);

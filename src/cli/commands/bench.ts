@@ -16,6 +16,6 @@ export async function bench(name: string | undefined, args: readonly string[]): 
   } else if (names.includes(name)) {
     await runScript(`bench/${name}.ts`, args);
   } else {
-    throw new CliError(`no benchmark is named "${name}". There are: ${names.join(', ')}`, { exitCode: 2 });
+    throw new CliError(`there is no benchmark "${name}" (available: ${names.join(', ')})`, { exitCode: 2 });
   }
 }

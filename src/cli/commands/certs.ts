@@ -34,7 +34,7 @@ export async function certsList(options: ClusterOptions & { output?: string | un
   } catch (error) {
     if (files.length === 0) throw error;
     process.stderr.write(
-      `The masters could not be queried, so only local certificate files are shown: ${describeError(error)}`,
+      `The masters could not be queried, so only local certificate files are shown: ${describeError(error)}\n`,
     );
   }
   if (options.output === 'json') process.stdout.write(`${JSON.stringify({ ...overview, files }, undefined, 2)}\n`);
@@ -58,9 +58,12 @@ export interface ReplaceOptions extends ClusterOptions {
 export async function authorityReplace(options: ReplaceOptions): Promise<void> {
   const { certificate, key, keepOld = false } = options;
   if ((certificate === undefined) !== (key === undefined))
-    throw new CliError('--certificate and --key must be given together: give both to use your own CA, or neither', {
-      exitCode: 2,
-    });
+    throw new CliError(
+      '--certificate and --key must be used together: specify both to use your own CA, or neither to generate a new CA',
+      {
+        exitCode: 2,
+      },
+    );
   const own = certificate !== undefined && {
     certificate: readFileSync(certificate, 'utf8'),
     key: readFileSync(key!, 'utf8'),
@@ -116,7 +119,7 @@ async function follow(options: ClusterOptions, wasAllowed = true): Promise<void>
       isAdministrator = true;
     } catch (error) {
       if (!isAdministrator && isReason(error, 'Forbidden')) throw error;
-      tell(`no master answers at the moment: ${describeError(error)}`);
+      tell(`cannot query the masters, retrying: ${describeError(error)}`);
       await pause();
       continue;
     }

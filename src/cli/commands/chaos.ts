@@ -143,7 +143,7 @@ function chooseFaults(
   for (const name of asked === 'all' ? faultKinds : (asked?.split(',') ?? defaultFaults)) {
     const kind = faultKinds.find((one) => one === name);
     if (!kind)
-      throw new CliError(`--faults: there is no fault "${name}". There are: ${faultKinds.join(', ')}, all, none`, {
+      throw new CliError(`--faults: there is no fault "${name}" (valid values: ${faultKinds.join(', ')}, all, none)`, {
         exitCode: 2,
       });
     const reason = target.unavailable(kind);
@@ -174,7 +174,7 @@ async function chooseApis(
     const open = known[name];
     if (!open)
       throw new CliError(
-        `--api ${name}: the APIs available for this cluster are: ${Object.keys(known).join(' and ')}`,
+        `--api ${name}: this API is unknown or not available; you can use ${Object.keys(known).join(' and ')}`,
         { exitCode: 2 },
       );
     return open();
@@ -228,6 +228,6 @@ async function untilServing(target: ChaosTarget, master: string): Promise<void> 
     await new Promise((resolve) => setTimeout(resolve, 30));
   }
   throw new CliError(
-    `${master} is neither leader nor follower ${servingTimeoutMs} ms after its start; see "trimast logs ${master}"`,
+    `${master} did not become leader or follower within ${servingTimeoutMs} ms of its start; see "trimast logs ${master}"`,
   );
 }

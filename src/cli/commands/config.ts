@@ -33,7 +33,7 @@ export async function configGet(
     .filter((one) => key === undefined || one.key === key)
     .map((one) => resolveSetting(one, masters));
   if (rows.length === 0)
-    throw new CliError(`there is no setting "${key}": "trimast config get" lists them`, { exitCode: 2 });
+    throw new CliError(`there is no setting "${key}": run "trimast config get" to list all settings`, { exitCode: 2 });
   const states = masters.map((master) => ({ name: master.name, status: statusOf(master, revision) }));
   if (options.output === 'json') print(JSON.stringify({ revision, settings: rows, masters: states }, undefined, 2));
   else if (key !== undefined) print(rows[0]!.value);
@@ -50,9 +50,12 @@ export async function configSet(pairs: readonly string[], options: ChangeOptions
     const [, key, value = ''] = /^([^=]+)=(.*)$/s.exec(pair) ?? [];
     // The error does not quote the argument, which may be a misplaced credential.
     if (key === undefined) throw new CliError(`argument ${index + 1}: expected KEY=VALUE`, { exitCode: 2 });
-    if (set.has(key)) throw new CliError(`${key} is given twice: separate a list with commas`, { exitCode: 2 });
+    if (set.has(key))
+      throw new CliError(`${key} is given twice: to set a list, separate its items with commas`, { exitCode: 2 });
     if (key === credentialsKey && !value.startsWith('@'))
-      throw new CliError(`${key}: give @FILE, because other users can see a command line`, { exitCode: 2 });
+      throw new CliError(`${key}: pass the value as @FILE, because other users of this host can see the command line`, {
+        exitCode: 2,
+      });
     set.set(key, value.startsWith('@') ? readValue(key, value.slice(1)) : value);
   }
   await change({ set: Object.fromEntries(set) }, options);
@@ -96,7 +99,8 @@ async function waitForMasters(options: ClusterOptions, revision: number): Promis
       const answer = await call<SettingsAnswer>(options);
       if (isLast || !answer.masters.some(isBusy)) return answer;
     } catch (cause) {
-      if (isLast) throw new CliError('the change is stored, but the masters do not report on it', { cause });
+      if (isLast)
+        throw new CliError('the change is stored, but the status of the masters could not be read', { cause });
     }
     await sleep(pollMs);
   }
@@ -138,7 +142,9 @@ async function call<T>(options: ClusterOptions, body?: ChangeRequest): Promise<T
     return JSON.parse((await transport.send({ ...request, path: settingsPath })).toString('utf8')) as T;
   } catch (cause) {
     if (!isReason(cause, 'NotFound')) throw cause;
-    throw new CliError('the master that answered is too old for cluster settings: upgrade all masters first');
+    throw new CliError(
+      'the master that responded runs a version that does not support cluster settings: upgrade all masters first',
+    );
   } finally {
     transport.close();
   }

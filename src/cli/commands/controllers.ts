@@ -82,9 +82,12 @@ function fixedParts(options: ControllersOptions): Pick<ControllerOptions, 'caPem
   const { rootCaFile, serviceAccountPrivateKeyFile: keyFile, clusterCidr } = options;
   const caPem = rootCaFile ? readFileSync(rootCaFile, 'utf8') : accessOf(options).ca;
   if (!caPem)
-    throw new CliError('--root-ca-file is needed: the kubeconfig has no CA certificate', {
-      exitCode: 2,
-    });
+    throw new CliError(
+      'no CA certificate was found: use --root-ca-file with a non-empty file, or a kubeconfig that includes the CA certificate',
+      {
+        exitCode: 2,
+      },
+    );
   if (options.allocateNodeCidrs && !clusterCidr)
     throw new CliError('--allocate-node-cidrs needs --cluster-cidr', { exitCode: 2 });
   const keys = keyFile ? readServiceAccountKeys(keyFile) : undefined;

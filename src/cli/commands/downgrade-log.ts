@@ -21,6 +21,9 @@ export async function downgradeLogCommand(dataDir: string): Promise<void> {
   const isFound = await downgradeLog(dataDir).catch((error: Error) => {
     throw new CliError(error.message);
   });
-  if (!isFound) throw new CliError(`"${dataDir}" holds no Raft log: name the dataDir of the master's configuration`);
+  if (!isFound)
+    throw new CliError(
+      `"${dataDir}" contains no Raft log: specify the directory that is set as dataDir in the master's configuration`,
+    );
   console.log('The earlier version can read this log again. It still refuses to start if every master was upgraded.');
 }

@@ -32,7 +32,7 @@ export async function imageLoad(file: string, options: LoadOptions): Promise<voi
   );
   for (const [index, names] of results.entries())
     process.stdout.write(`${targets[index]!.node}: ${names.join(', ')}\n`);
-  if (isMachine) process.stderr.write(`Only this node has it. ${pushAdvice}\n`);
+  if (isMachine) process.stderr.write(`The image was loaded on this node only. ${pushAdvice}\n`);
 }
 
 async function machineNode(paths: MachinePaths, { nodes = [] }: LoadOptions, pushAdvice: string): Promise<Target> {
@@ -41,14 +41,18 @@ async function machineNode(paths: MachinePaths, { nodes = [] }: LoadOptions, pus
   if (others.length > 0)
     throw new CliError(`this machine is node ${nodeName}, not ${others.join(', ')}. ${pushAdvice}`, { exitCode: 2 });
   if (!(await acceptsConnections(paths.containerdSocket)))
-    throw new CliError(`containerd does not listen at ${paths.containerdSocket}: start the service trimast-containerd`);
+    throw new CliError(
+      `containerd is not listening at ${paths.containerdSocket}: run "systemctl start trimast-containerd" or, without systemd, "trimast run"`,
+    );
   return { node: nodeName, socket: paths.containerdSocket };
 }
 
 function localNodes(options: LoadOptions, pushAdvice: string): Target[] {
   const reached = reachCluster(options);
   if (reached.kind !== 'folder')
-    throw new CliError(`this machine runs no pods, so it cannot store images. ${pushAdvice}`, { exitCode: 2 });
+    throw new CliError(`this machine is not a worker, so it has no containerd to load the image into. ${pushAdvice}`, {
+      exitCode: 2,
+    });
   const { cluster, paths } = reached;
   requireRights(cluster);
   const all = membersOfKind(cluster, 'containerd');
@@ -56,7 +60,8 @@ function localNodes(options: LoadOptions, pushAdvice: string): Target[] {
   if (unknown.length > 0)
     throw new CliError(`these names are not workers that run containers: ${unknown.join(', ')}`, { exitCode: 2 });
   const containerds = all.filter(({ worker }) => options.nodes?.includes(worker!) ?? true);
-  if (containerds.length === 0) throw new CliError('this cluster has no worker with containers: its nodes are hollow');
+  if (containerds.length === 0)
+    throw new CliError('this cluster has no worker that runs containers, and hollow nodes store no images');
   const down = containerds.find((member) => !runningProcess(paths.runDir, member.name));
   if (down) throw new CliError(`${down.name} is not running: start it with "trimast start ${down.name}"`);
   return containerds.map(({ worker }) => ({ node: worker!, socket: paths.containerdSocket(worker!) }));

@@ -42,7 +42,7 @@ export async function imageAdopt(repository: string | undefined, options: AdoptO
   const { tags, layers, namespace } = options;
   if (layers !== undefined && (repository ?? tags ?? namespace) !== undefined)
     throw usage(
-      '--layers adopts all layers that belong to no image: give no repository, --namespace or --tags with it',
+      '--layers adopts all layers that belong to no image, so it cannot be combined with a repository, --namespace or --tags',
     );
   const query = (usual: string) => ({
     tags,
@@ -56,7 +56,9 @@ export async function imagePrune(repository: string | undefined, options: PruneO
   const { allNamespaces, olderThan, unrecorded, namespace } = options;
   if (unrecorded) {
     if ((repository ?? namespace ?? olderThan) !== undefined)
-      throw usage('--unrecorded covers the whole cluster: give no repository, --namespace or --older-than with it');
+      throw usage(
+        '--unrecorded covers the whole cluster, so it cannot be combined with a repository, --namespace or --older-than',
+      );
     return run(options, 'discard', () => ({}), 'No layers without a record.');
   }
   if (allNamespaces && (repository ?? namespace) !== undefined)
@@ -107,7 +109,8 @@ async function run(
 function placeOf(text: string, usual: string, options: ApiOptions): Query {
   const [, namespace = usual, repository] = /^(?:([^/.:@]+)\/|(?=[^/]+$))([^:@]+)$/.exec(text) ?? [];
   if (repository === undefined)
-    throw usage(`"${text}" is not a repository: expected NAMESPACE/NAME, without host or tag`);
-  if ((options.namespace ?? namespace) !== namespace) throw usage(`${text} is not in --namespace ${options.namespace}`);
+    throw usage(`"${text}" is not a repository name: expected NAME or NAMESPACE/NAME, without host or tag`);
+  if ((options.namespace ?? namespace) !== namespace)
+    throw usage(`the namespace of repository ${text} differs from --namespace ${options.namespace}`);
   return { namespace, repository };
 }

@@ -26,11 +26,14 @@ export async function imagePush(what: string, name: string | undefined, options:
   const source = await openSource(what, options);
   try {
     const { images } = source;
-    if (images.length === 0) throw new CliError(`"${what}" has no image`);
+    if (images.length === 0) throw new CliError(`"${what}" contains no image`);
     if (name !== undefined && images.length > 1)
-      throw new CliError(`"${what}" has ${images.length} images: a name can be given only if it has exactly one`, {
-        exitCode: 2,
-      });
+      throw new CliError(
+        `"${what}" contains ${images.length} images, but a name can be specified only for a single image`,
+        {
+          exitCode: 2,
+        },
+      );
     const reached = reachCluster(options);
     const access = await reached.api();
     // Uses the registry host that `status` prints, which is the virtual IP if there is one, not the master that is
@@ -46,9 +49,12 @@ export async function imagePush(what: string, name: string | undefined, options:
         for (const { names, target } of images) {
           const wanted = name === undefined ? names.map((one) => usualName(one, namespace)) : [name];
           if (wanted.length === 0)
-            throw new CliError(`this image has no name: trimast image push ${what} ${namespace}/app:1`, {
-              exitCode: 2,
-            });
+            throw new CliError(
+              `the image has no name; specify one, as in "trimast image push ${what} ${namespace}/app:1"`,
+              {
+                exitCode: 2,
+              },
+            );
           for (const one of wanted) {
             const destination = destinationOf(
               one.startsWith(askedPrefix) ? one.slice(askedPrefix.length) : one,
@@ -78,9 +84,12 @@ async function openSource(what: string, options: PushOptions): Promise<ImageSour
     return openNodeImage(socketOf(options.node, options), options.node, what);
   }
   if (!existsSync(what))
-    throw new CliError(`no such file: ${what}. For an image that a node has: trimast image push --node NAME ${what}`, {
-      exitCode: 2,
-    });
+    throw new CliError(
+      `no such file: ${what}. To push an image from a node, run "trimast image push --node NAME ${what}"`,
+      {
+        exitCode: 2,
+      },
+    );
   const { openFile } = await import('../images/push/from-file.ts');
   return openFile(what);
 }

@@ -18,7 +18,7 @@ export async function kubectl(args: readonly string[], options: DirOption): Prom
   const first = args[0] ?? '';
   if (!program) {
     if (!ownCommands.includes(first)) {
-      const offer = `These commands work without it: ${ownCommands.map((command) => `trimast ${command}`).join(', ')}.`;
+      const offer = `These commands work without kubectl: ${ownCommands.map((command) => `trimast ${command}`).join(', ')}.`;
       throw new CliError(`${howToGet} ${offer}`);
     }
     process.stderr.write(`${howToGet} Using "trimast ${first}" instead.\n`);

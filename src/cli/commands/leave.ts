@@ -129,7 +129,7 @@ async function emptyNode(
     if (answer?.done) return progress.done(`node ${agent.nodeName} has no pods and is no longer part of the cluster`);
     if (answer && answer.unmanaged.length > 0)
       throw new CliError(
-        `no controller would recreate these pods: ${answer.unmanaged.join(', ')}. Delete them, or give --force`,
+        `no controller would recreate these pods: ${answer.unmanaged.join(', ')}. Delete them, or use --force`,
       );
     if (answer?.attachments) {
       const attachments = answer.attachments.join('; ');
@@ -142,7 +142,7 @@ async function emptyNode(
     if (performance.now() > deadlineMs)
       throw new CliError(
         answer
-          ? `the node is not empty yet: ${answer.pods.join('; ')}. It takes no new pods ("kubectl uncordon" changes that); try again, or give --force`
+          ? `the node still has pods: ${answer.pods.join('; ')}. It stays cordoned ("kubectl uncordon" undoes that); try again, or use --force`
           : `the request to drain the node failed: ${reason}. The node may already be cordoned ("kubectl uncordon" undoes that); try again`,
       );
     await new Promise((resolve) => setTimeout(resolve, pollMs));

@@ -34,7 +34,7 @@ export interface LogsOptions extends DirOption {
 export async function logs(name?: string, second?: string, options: LogsOptions = {}): Promise<void> {
   if (options.input !== undefined) {
     if (name !== 'test' || second === undefined)
-      throw usageError('--input is for: trimast logs test -f PIPELINE.yaml --input LINES.log');
+      throw usageError('--input is valid only in "trimast logs test -f PIPELINE.yaml --input LINES.log"');
     checkLogOptions('a pipeline test', options);
     return (await import('./test-logs.ts')).testLogs(second, options.input);
   }
@@ -43,7 +43,7 @@ export async function logs(name?: string, second?: string, options: LogsOptions 
     return (await import('./search-logs.ts')).searchLogs(options);
   }
   if (second !== undefined && options.container !== undefined)
-    throw usageError('give the container either as an argument or with -c, not both');
+    throw usageError('specify the container either as an argument or with -c, not both');
   const all = { ...options, container: second ?? options.container };
   const reached = reachCluster(options);
   if (reached.kind === 'folder' && reached.cluster.members.some((member) => member.name === name)) {
@@ -60,7 +60,9 @@ export async function logs(name?: string, second?: string, options: LogsOptions 
     // only administrators may list them.
     const masters = reached.kind === 'folder' ? [] : await reached.masters().catch(() => []);
     if (!masters.some((master) => master.name === name)) throw error;
-    throw usageError(`the log of ${name} is on its host: journalctl -u trimast-master`);
+    throw usageError(
+      `the log of ${name} is on its host: run "journalctl -u trimast-master" there or, without systemd, read /var/log/trimast/master.log`,
+    );
   }
 }
 

@@ -46,7 +46,7 @@ export async function masterUser(user: User | undefined, options: { readonly for
       if (user === 'root' || before !== 'root') throw cause;
       progress.line(`${describeError(cause)}\nGoing back to root.`);
       await restartAs('root', reached, services);
-      throw new CliError(`the master does not start as "${masterAccountName}", and runs as root again`);
+      throw new CliError(`the master did not start as user "${masterAccountName}", so it is running as root again`);
     }
     progress.done(`master ${reached.config.name} runs as ${user}`);
   });
@@ -59,7 +59,7 @@ async function requireOtherMasters(reached: MachineCluster): Promise<void> {
   const absent = others.filter(({ name }) => !answers.get(name)?.leaderId).map(({ name }) => name);
   refuse(
     absent.length > 0
-      ? `this restarts the master, and the cluster may lose its quorum without ${absent.join(', ')}. Use --force to continue`
+      ? `this command restarts the master, and the cluster may lose its quorum, because these masters are unreachable or have no leader: ${absent.join(', ')}. Use --force to continue`
       : undefined,
   );
 }
@@ -81,6 +81,6 @@ async function restartAs(user: User, { paths, config, identity }: MachineCluster
     async () => (await questions.ask(self.name)) ?? Promise.reject(new Error(questions.failures.get(self.name))),
     startTimeoutMs,
     async (reason) =>
-      `${self.name} does not answer after ${startTimeoutMs / 1000} s: ${reason}. ${await services.lastWords('master')}`,
+      `${self.name} did not respond within ${startTimeoutMs / 1000} s: ${reason}. ${await services.lastWords('master')}`,
   ).finally(() => questions.close());
 }

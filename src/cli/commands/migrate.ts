@@ -72,9 +72,9 @@ async function planAndRun(source: HttpClient, target: HttpClient, options: Migra
   };
   const clusters = await readClusters(source, target);
   if (clusters.source.id === clusters.target.id)
-    throw usageError('the source and the target are the same cluster: name the target with --kubeconfig or --dir');
+    throw usageError('the source and the target are the same cluster: select the target with --kubeconfig or --dir');
   if (!clusters.target.resources.some(({ group }) => group.endsWith('.trimast.io')))
-    throw usageError('the target is not a Trimast cluster: name it with --kubeconfig or --dir');
+    throw usageError('the target is not a Trimast cluster: select another target with --kubeconfig or --dir');
   const record = await loadRecord(target, clusters.source.id);
   const plan = await withTrial(planMigration(clusters.source, clusters.target, selection, record), target);
   print(options.output ? `${JSON.stringify(summarize(plan), undefined, 2)}\n` : `${renderReport(plan)}\n`);
@@ -85,7 +85,7 @@ async function planAndRun(source: HttpClient, target: HttpClient, options: Migra
   if (plan.findings.some(({ level }) => level === 'blocker')) {
     const replicas = options.dryRun
       ? 'Run once without --dry-run before you scale anything down, so that the replica counts are saved'
-      : 'The replica counts are saved, and the target will start with them';
+      : 'The replica counts are saved, and the workloads will start with those counts in the target';
     throw new CliError(`nothing was copied: see "Must be resolved first". ${replicas}`);
   }
   if (options.dryRun) return;
@@ -98,7 +98,9 @@ async function planAndRun(source: HttpClient, target: HttpClient, options: Migra
   const left = plan.findings.filter(({ level }) => level === 'left').flatMap(({ subjects }) => subjects);
   const shortfalls = [
     ...(left.length > 0 ? [`${left.length} of the objects stayed behind: see "Will stay behind"`] : []),
-    ...postponed.map((id) => `${id} is not copied, because its Service has no ready pod: migrate again once it has`),
+    ...postponed.map(
+      (id) => `${id} was not copied, because its Service has no ready pod: migrate again when a pod is ready`,
+    ),
   ];
   if (shortfalls.length > 0) throw new CliError(`the migration is incomplete:\n  ${shortfalls.join('\n  ')}`);
   if (stale.length === 0) print('The migration is complete. Check the pods with "trimast get pods -A".\n');

@@ -91,7 +91,7 @@ export async function pkiIssueUser(name: string, options: UserOptions): Promise<
 async function issue(name: string, request: CertificateRequest, options: PkiOptions): Promise<PkiDirectory> {
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name)) {
     throw new CliError(
-      `"${name}" is not a valid file name: use letters, digits, "-", "." and "_", and begin with a letter or digit`,
+      `"${name}" cannot be used to name the certificate's files: use letters, digits, "-", "." and "_", and begin with a letter or digit`,
       { exitCode: 2 },
     );
   }
@@ -114,6 +114,6 @@ async function issue(name: string, request: CertificateRequest, options: PkiOpti
 function splitAddresses(options: PkiOptions, what: string): { ips: string[]; dnsNames: string[] } {
   const all = options.address ?? [];
   if (all.length === 0)
-    throw new CliError(`--address is missing: it gives ${what}, and can be repeated`, { exitCode: 2 });
+    throw new CliError(`--address is missing: use it, once per address, to specify ${what}`, { exitCode: 2 });
   return { ips: all.filter((one) => isIP(one) !== 0), dnsNames: all.filter((one) => isIP(one) === 0) };
 }

@@ -37,7 +37,7 @@ async function podOf(session: ApiSession, type: string, name: string): Promise<s
   const { client, namespace } = session;
   const resource = await session.resource(type);
   const labelSelector = podSelectorOf(await client.get(resource, { namespace: session.namespaceFor(resource), name }));
-  if (labelSelector === '') throw new CliError(`${type}/${name} has no pod selector, and so no log`);
+  if (labelSelector === '') throw new CliError(`cannot show a log for ${type}/${name}, because it has no pod selector`);
   const { items } = await client.list<Pod>(resources.pods, { namespace, labelSelector });
   const pod = choosePod(items)?.metadata?.name;
   if (pod === undefined) throw new CliError(`${type}/${name} has no pods`);

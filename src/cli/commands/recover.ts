@@ -101,13 +101,13 @@ async function refuseLivingQuorum(cluster: Cluster, paths: ClusterPaths): Promis
     const leader = leaderOf(answers.values());
     // A leader whose followers have just died still reports itself as leader, so a read confirms the quorum.
     if (leader && (await client.servesReads(leader.name)))
-      throw new CliError(`${leader.name} leads and has a quorum: nothing needs recovery`);
+      throw new CliError(`${leader.name} is the leader and has a quorum: nothing needs recovery`);
     const running = masters.filter(
       ({ name }) => runningProcess(paths.runDir, name) && answers.get(name)?.role !== 'rebuilding',
     );
     if (running.length >= quorum) {
       throw new CliError(
-        `${running.length} of ${masters.length} masters run, which is a quorum: they may elect a leader at any time. ` +
+        `${running.length} of ${masters.length} masters are running, which is a quorum: they may elect a leader at any time.` +
           'See "trimast status" and "trimast logs MASTER". If they never elect one, stop the masters whose data is lost with "trimast stop MASTER"',
       );
     }

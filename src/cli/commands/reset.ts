@@ -33,7 +33,7 @@ export async function reset(options: ResetOptions): Promise<void> {
   if (options.masterOnly) return resetMaster(paths, options, progress);
   refuse(
     paths.isMaster && !options.force && !(await askIfReplaced(loadMasterConfig(paths.masterConfig)))
-      ? 'this machine is a master: "trimast leave" first, so that the other masters stop counting it. If it is the only master or the others are gone, --force removes it with all of the cluster\'s state'
+      ? 'this machine is a master: run "trimast leave" first, so that it no longer counts toward the quorum. If it is the only master or the others are gone, use --force, which also deletes its copy of the cluster state'
       : undefined,
   );
   const isThere = [paths.configDir, paths.stateDir, paths.runDir].some((path) => existsSync(path));
@@ -67,7 +67,7 @@ async function resetMaster(paths: MachinePaths, options: ResetOptions, progress:
       isReplaced || options.force
         ? undefined
         : `no master confirms that the cluster works without ${config.name}. Restore or recover another master, or run ` +
-            `"trimast member remove ${config.name}", first. If the cluster's masters cannot be reached from here, give --force`,
+            `"trimast member remove ${config.name}", first. If the cluster's masters cannot be reached from here, use --force`,
     );
     if (isReplaced) await setMasterLabel(paths, false, progress);
     else tellKeys(keepKeys(paths, config), progress);

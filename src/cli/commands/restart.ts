@@ -88,7 +88,7 @@ async function refuseWithoutQuorum(
   if (running.length === 0) return;
   const silent = masters.filter((master) => !answering.includes(master.name)).map((master) => master.name);
   throw new CliError(
-    `restart ${running[0]!.name}: no response from ${silent.join(', ')}, so the rest would have no majority; run "trimast up" first`,
+    `cannot restart ${running[0]!.name}: there is no response from ${silent.join(', ')}, so the remaining masters would have no majority; run "trimast up" first`,
   );
 }
 
@@ -148,6 +148,6 @@ async function untilCaughtUp(
     if (serves && status.revision >= revision) return;
     await new Promise((resolve) => setTimeout(resolve, pollMs));
   }
-  const cause = `it has not caught up ${caughtUpTimeoutMs} ms after its restart; no further member was restarted`;
+  const cause = `it did not catch up within ${caughtUpTimeoutMs} ms of its restart; no further member was restarted`;
   throw memberFailure(paths, member.name, cause);
 }

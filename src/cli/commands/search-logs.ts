@@ -27,7 +27,7 @@ export async function searchLogs(options: LogsOptions): Promise<void> {
       follow ? [] : removedContainersOf(session, options),
     ]);
     const found = [...there, ...removed];
-    if (found.length === 0) throw new CliError('no started containers match');
+    if (found.length === 0) throw new CliError('found no matching containers that have started');
     if (found.length > maxLogs)
       throw new CliError(
         `${found.length} containers match, but at most ${maxLogs} can be read at once: narrow the selector`,

@@ -63,7 +63,7 @@ export async function setAddress(given: string | undefined, options: SetAddressO
     rewrite(paths.kubeconfig, (text) => moveKubeconfig(text, move));
     rewriteJson<AgentConfig>(paths.agentConfig, (config) => moveAgent(config, move, moreMasters));
     rewriteJson<MasterConfig>(paths.masterConfig, (config) => moveMaster(config, move));
-    progress.done(`configuration and certificates name ${move.to}`);
+    progress.done(`the configuration and certificates now use ${move.to}`);
     await restart(paths, apiServers, progress);
     if (master && hosts.length === 1)
       progress.line(`This is the only master. On each other machine, run "trimast set-address --master ${move.to}".`);
@@ -89,11 +89,11 @@ function checkMove(from: readonly string[], to: string | undefined, master: Mast
     .map(({ address }) => address)
     .filter((address) => address !== (master && withLocalCopy(master).network.virtualAddress));
   if (to === undefined || !own.includes(to)) {
-    const problem = to === undefined ? 'no route leads to the masters' : `"${to}" is not an address of this machine`;
-    throw usageError(`${problem}: give one of its addresses (${own.join(', ') || 'it has none'})`);
+    const problem = to === undefined ? 'there is no route to the masters' : `"${to}" is not an address of this machine`;
+    throw usageError(`${problem}: specify one of this machine's addresses (${own.join(', ') || 'it has none'})`);
   }
   if (from.some((address) => isIP(address) !== isIP(to)))
-    throw usageError(`${from[0]} and ${to} are of different IP families: a machine cannot change its family`);
+    throw usageError(`${from[0]} and ${to} are of different IP families, and a machine cannot change its IP family`);
   return { from, to };
 }
 
@@ -104,7 +104,7 @@ function checkMove(from: readonly string[], to: string | undefined, master: Mast
 async function enrol(agent: AgentConfig, apiServers: readonly string[], token: string | undefined): Promise<void> {
   if (token === undefined)
     throw usageError(
-      `a worker needs a new certificate for ${agent.address}: run "trimast token create" on a master, and give that token with --token`,
+      `this worker needs a new certificate for ${agent.address}: run "trimast token create" on a master, and pass that token with --token`,
     );
   const failures = new Set<string>();
   for (const server of apiServers) {
@@ -116,7 +116,7 @@ async function enrol(agent: AgentConfig, apiServers: readonly string[], token: s
   }
   throw new CliError(
     `no master issued a certificate, and nothing was changed: ${[...failures].join('; ')}. ` +
-      'The masters issue one only while the node is NotReady. If the masters have moved too, name one with --master',
+      'A master issues the certificate only while the node is NotReady. If the masters have moved too, pass the new address of a master with --master',
   );
 }
 

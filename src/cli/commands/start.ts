@@ -23,7 +23,7 @@ export async function start(name: string, options: DirOption): Promise<void> {
   requireRights(cluster);
   if (name === 'leader')
     throw new CliError(
-      'start leader: "leader" means the running master that leads, so it cannot be started; give a member\'s name, such as master-1',
+      'cannot start "leader", which refers to a master that is already running: specify a member\'s name, such as master-1',
       { exitCode: 2 },
     );
   const members = await resolveMembers(cluster, paths, name);
@@ -53,6 +53,6 @@ async function waitUntilUp(cluster: Cluster, paths: ClusterPaths, one: EnsuredMe
     client.close();
   }
   if (member.kind === 'master') {
-    throw memberFailure(paths, member.name, `it runs but has not answered within ${answerTimeoutMs} ms`);
+    throw memberFailure(paths, member.name, `it is running but did not respond within ${answerTimeoutMs} ms`);
   }
 }

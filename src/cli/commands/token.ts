@@ -11,7 +11,7 @@ export async function tokenCreate(
 ): Promise<void> {
   if (options.master && options.worker)
     throw new CliError(
-      '--master and --worker: a token is for one role; a master that also runs pods joins with --worker',
+      '--master and --worker cannot be combined, because a token is for one role. For a master that also runs pods, create a --master token and add --worker to "trimast join"',
       {
         exitCode: 2,
       },
@@ -25,7 +25,7 @@ export async function tokenCreate(
   const { token, endsMs } = await createToken(access, role, lifeMs);
   process.stdout.write(`${joinCommand(meetingPlace(cluster, access), token)}\n`);
   const warning = role === 'master' ? '; anyone who has this token can take over the cluster' : '';
-  process.stderr.write(`For a ${role}, until ${new Date(endsMs).toISOString()}${warning}.\n`);
+  process.stderr.write(`This token lets a ${role} join until ${new Date(endsMs).toISOString()}${warning}.\n`);
 }
 
 export async function tokenList(options: ClusterOptions & { output?: string | undefined }): Promise<void> {

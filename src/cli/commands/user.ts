@@ -78,11 +78,12 @@ export async function userRevoke(name: string, options: ForceOptions): Promise<v
 }
 
 function requireWritable(file: string, force: boolean): void {
-  if (existsSync(file) && !force) throw new CliError(`${file} exists: name another with --file, or add --force`);
+  if (existsSync(file) && !force)
+    throw new CliError(`${file} exists: choose another file with --file, or add --force to overwrite it`);
   try {
     accessSync(dirname(file), constants.W_OK);
   } catch (cause) {
-    throw new CliError(`cannot write to ${dirname(file)}: name another file with --file`, { cause });
+    throw new CliError(`cannot write to ${dirname(file)}: choose another file with --file`, { cause });
   }
 }
 

@@ -46,7 +46,10 @@ interface RestoreOptions extends ApiOptions, SourceOptions {
 export async function volumeBackupRestore(claims: readonly string[], options: RestoreOptions): Promise<void> {
   const { snapshot, node, size } = options;
   if ([claims.length > 0, options.all, options.allNamespaces].filter(Boolean).length !== 1)
-    throw new CliError('name either claims, a namespace with --all, or the cluster with -A', { exitCode: 2 });
+    throw new CliError(
+      'specify exactly one of these: claim names, --all for a whole namespace, or -A for the whole cluster',
+      { exitCode: 2 },
+    );
   if ((snapshot ?? options.as ?? size) !== undefined && claims.length !== 1)
     throw new CliError('--snapshot, --as and --size need exactly one claim', { exitCode: 2 });
   if (snapshot !== undefined && !/^[0-9a-f]{8,64}$/.test(snapshot))
@@ -63,7 +66,7 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
     const nodes = cluster.nodes.filter((_, index) => answers[index]);
     const silent = cluster.nodes.filter((_, index) => !answers[index]).map(({ metadata }) => metadata!.name!);
     if (node !== undefined && !nodes.some(({ metadata }) => metadata?.name === node))
-      throw new CliError(`node "${node}" does not exist or does not answer`);
+      throw new CliError(`node "${node}" does not exist or does not respond`);
     const as = options.as === undefined || options.as.includes('/') ? options.as : `${namespace}/${options.as}`;
     const request = { namespace: options.allNamespaces ? undefined : namespace, claims, snapshot, as, node };
     const {
@@ -73,7 +76,8 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
     } = planRestores(request, stored, await withSchedulerFit(client, { ...cluster, nodes }));
     for (const note of notes) printLine(note);
     const noFit =
-      unplaced && `not restored: ${unplaced.join(', ')}. Free capacity for their pods, or name a node with --node`;
+      unplaced &&
+      `not restored: ${unplaced.join(', ')}. Make room for their pods on a node, or choose a node with --node`;
     if (noFit && planned.length === 0) throw new CliError(noFit);
     const unmeasured = planned.flatMap(({ backup, rivals = [] }) =>
       rivals.filter((one) => backup.record && !one.record),
@@ -83,7 +87,7 @@ export async function volumeBackupRestore(claims: readonly string[], options: Re
     const restores = await confirmChoices(planned, stored, { ...options, sizes, cluster: identity });
     const unclear = planned.filter((one) => !restores.includes(one)).map(({ key }) => key);
     const leftOut = new CliError(
-      `${unclear.join(', ')}: not restored. Name the claim, and its backup with --snapshot ID`,
+      `${unclear.join(', ')}: not restored, because the choice of backup was not confirmed. Restore each claim by name, and choose its backup with --snapshot ID`,
     );
     if (unclear.length > 0 && (claims.length > 0 || restores.length === 0)) throw leftOut;
     if (restores.length === 0) throw new CliError('nothing to restore: see "trimast volume backup list -A"');
@@ -140,7 +144,8 @@ async function readChoices(
   { allNamespaces, snapshot, allowDamaged }: RestoreOptions,
 ): Promise<StoredVolume[]> {
   const found = await withRestic(repository, readRestorable);
-  for (const warning of found.warnings) printNote(`Warning: backups may be missing, because restic says: ${warning}`);
+  for (const warning of found.warnings)
+    printNote(`Warning: backups may be missing, because restic reports: ${warning}`);
   if (snapshot !== undefined && allowDamaged) return [...found.backups, ...found.unrecorded];
   const isWanted = ({ namespace, name }: StoredVolume) =>
     (allNamespaces === true || namespace === own) && (claims.length === 0 || claims.includes(name));

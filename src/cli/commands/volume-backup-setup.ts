@@ -115,7 +115,7 @@ export async function volumeBackupEnable(options: EnableOptions): Promise<void> 
     }
     if (sharesKeys)
       process.stderr.write(
-        'Warning: nodes get these bucket keys, which also reach the state backups. Root on a node could read or ' +
+        'Warning: nodes get these bucket keys, which also give access to the state backups. Root on a node could read or' +
           `delete those.\n${sharedKeysRemedy(to)}.\n`,
       );
     // If this cluster does not own the repository, returns before the state backup below: a restored cluster must not
@@ -135,7 +135,7 @@ const foreignRefusal = (to: string) =>
 function planSpec(options: EnableOptions, old: VolumeBackupPolicy | undefined, scheduled?: BackupConfig): Spec {
   const place = options.to ?? old?.spec.to ?? (isBucket(scheduled?.to) ? scheduled.to : undefined);
   if (!place)
-    throw new CliError('give the destination with --to s3://BUCKET/PREFIX or --to DIRECTORY', { exitCode: 2 });
+    throw new CliError('specify the destination with --to s3://BUCKET/PREFIX or --to DIRECTORY', { exitCode: 2 });
   const to = isBucket(place) ? place : resolve(place);
   const schedule = options.schedule ?? old?.spec.schedule ?? '24h';
   const problem = readSchedule(schedule);
@@ -174,7 +174,9 @@ async function tryBucket(bucket: Bucket, state: Bucket | undefined, onlyReads: b
     await (onlyReads ? hasRepository(bucket) : tryWriting(bucket));
   } catch (cause) {
     if (isDenied(cause)) throw new CliError(`nothing was changed: cannot use ${place}`, { cause });
-    printNote(`Warning: cannot use ${place} from this machine, so only a node tries it: ${(cause as Error).message}`);
+    printNote(
+      `Warning: cannot use ${place} from this machine, so it is tested only from a node: ${(cause as Error).message}`,
+    );
     return state?.s3.credentials.accessKeyId === bucket.s3.credentials.accessKeyId || undefined;
   }
   // If the check fails, assumes that the keys are shared, so that the user is warned.
@@ -285,7 +287,7 @@ async function backUpPassword(
 function readPassword(file: string): string {
   try {
     const password = readFileSync(file, 'utf8').trim();
-    if (password === '') throw new Error('it is empty');
+    if (password === '') throw new Error('the file is empty');
     return password;
   } catch (error) {
     throw new CliError(`--password-file ${file}: ${(error as Error).message}`, { exitCode: 2 });

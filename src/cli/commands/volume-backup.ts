@@ -160,7 +160,9 @@ export async function volumeBackupVerify(names: readonly string[], options: Sele
         open.delete(key);
         // The field is missing if a master of an earlier version has dropped it as unknown.
         if (spec?.verifyRequestedAt === undefined)
-          failed.push(`${key}: the request is gone. Are all masters upgraded?`);
+          failed.push(
+            `${key}: the request is no longer stored, because the VolumeBackup was deleted or a master of an earlier version dropped the request`,
+          );
         else if (status?.verifyProblem) failed.push(`${key}: ${status.verifyProblem}`);
         else printLine(`${key}: ${status?.verifySummary}`);
       }

@@ -17,7 +17,7 @@ export async function volumeGiveUp(node: string, options: ApiOptions & { yes?: b
     if (loss.volumes.length + loss.contents.length === 0)
       throw new CliError(
         loss.isReachable
-          ? `node "${node}" answers, and none of its volumes is DataMissing: shut the machine down permanently first, or delete individual claims`
+          ? `node "${node}" is reachable, and none of its volumes is DataMissing: shut the machine down permanently first, or delete individual claims`
           : `no volume is stored on a node named "${node}": see "trimast volume list -A"`,
       );
     print(describeLoss(loss, facts));

@@ -12,7 +12,7 @@ export async function volumeMove(
 ): Promise<void> {
   const { from, to } = options;
   if (names.length > 0 === (from !== undefined))
-    throw new CliError('give either the names of claims or --from NODE', { exitCode: 2 });
+    throw new CliError('specify either claim names or --from NODE, but not both', { exitCode: 2 });
   await withSession(options, async ({ client, namespace }) => {
     const cluster = await readClusterVolumes(client);
     for (const node of [from, to])

@@ -19,7 +19,10 @@ export async function volumeAdopt(typed: string, claimName: string | undefined, 
     const orphan = orphanNamed(typed, facts);
     const name = claimName ?? orphan.claim?.name;
     if (name === undefined)
-      throw new CliError(`the claim of volume "${typed}" is not known: give a name for it`, { exitCode: 2 });
+      throw new CliError(
+        `the former claim of volume "${typed}" is not known: add a claim name after the volume's name`,
+        { exitCode: 2 },
+      );
     const namespace = options.namespace ?? orphan.claim?.namespace ?? usual;
     const { volume, claim } = planAdoption(orphan, { namespace, name }, facts);
     // The claim is created first: after an interruption, the volume is still an orphan and the command can be repeated.

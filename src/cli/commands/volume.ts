@@ -49,7 +49,7 @@ export async function volumeSnapshot(
     }
     const why = status?.error?.message ?? 'its driver has not reported it as ready yet';
     throw new CliError(
-      `snapshot "${name}" is not ready, and the cluster keeps trying until you run "kubectl delete vs ${name}": ${why}`,
+      `snapshot "${name}" is not ready: ${why}. The cluster keeps trying while the snapshot exists; to remove it, run "kubectl delete vs ${name} -n ${namespace}"`,
     );
   });
 }
@@ -80,7 +80,7 @@ export async function volumeRestore(name: string, claimName: string | undefined,
     } catch (error) {
       if (!isReason(error, 'AlreadyExists')) throw error;
       throw new CliError(
-        `there is a claim "${claim.metadata?.name}" already: name another one, or delete it first, with the pods that use it`,
+        `claim "${claim.metadata?.name}" already exists: choose another name, or first delete that claim and the pods that use it`,
         { exitCode: 2 },
       );
     }
@@ -105,7 +105,7 @@ async function restoredClaim(
     .filter((size) => size !== undefined)
     .sort((a, b) => compareQuantities(parseQuantity(b), parseQuantity(a)));
   if (storage === undefined)
-    throw new CliError(`snapshot "${name}" is not ready yet: see "trimast volume explain ${name}"`);
+    throw new CliError(`snapshot "${name}" is not ready yet: see "trimast volume explain ${name} -n ${namespace}"`);
   const storageClassName = source ? claimClass(source) : classFor(content, facts.classes);
   return {
     apiVersion: 'v1',

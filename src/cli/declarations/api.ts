@@ -15,7 +15,11 @@ export function addApiCommands(program: Command): void {
       (await import('../commands/kubectl.ts')).kubectl(args, command.optsWithGlobals()),
     );
   addObjectCommands(program);
-  anywhereCommand(program, 'explain <pod>', "explain a scheduling decision: each plugin's result for each node")
+  anywhereCommand(
+    program,
+    'explain <pod>',
+    "explain a scheduling decision: each scheduler plugin's result for each node",
+  )
     .option('-n, --namespace <name>', 'namespace')
     .option('-o, --output <format>', 'json')
     .action(async (pod: string, _, command: Command) =>

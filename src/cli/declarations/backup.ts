@@ -6,7 +6,7 @@ export function addBackupCommands(program: Command): void {
   diskCommand(
     program,
     'recover',
-    'recover from permanent loss of quorum; in a multi-host cluster, run it on the surviving master',
+    'recover from permanent loss of quorum; in a multi-host cluster, run this command on a surviving master',
   )
     .option(
       '--dry-run',
@@ -14,7 +14,7 @@ export function addBackupCommands(program: Command): void {
     )
     .option(
       '--from <directory>',
-      'recover from this data directory, current or set aside (default: the most up to date)',
+      'rebuild the cluster from this data directory, which may be one that was moved aside (default: the most up to date)',
     )
     .option('--yes', 'skip the confirmation')
     .action(async (_, command: Command) => (await import('../commands/recover.ts')).recover(command.optsWithGlobals()));
@@ -66,11 +66,17 @@ export function addBackupCommands(program: Command): void {
     .description('create, list, verify or restore backups of the cluster state, and export their keys');
   const placed = (nameAndArgs: string, description: string, command = anywhereCommand) =>
     command(backup, nameAndArgs, description)
-      .option('--s3-endpoint <url>', 'URL of S3-compatible storage (default: $AWS_ENDPOINT_URL, else Amazon S3)')
-      .option('--s3-region <name>', 'S3 region (default: $AWS_REGION, else us-east-1)')
+      .option(
+        '--s3-endpoint <url>',
+        "URL of S3-compatible storage (default: the master's setting for its backup bucket, else $AWS_ENDPOINT_URL, else Amazon S3)",
+      )
+      .option(
+        '--s3-region <name>',
+        "S3 region (default: the master's setting for its backup bucket, else $AWS_REGION, else us-east-1)",
+      )
       .option(
         '--s3-credentials <file>',
-        'AWS credentials file, or a file of AWS_ACCESS_KEY_ID=... lines (default: the environment)',
+        "AWS credentials file, or a file of AWS_ACCESS_KEY_ID=... lines (default: the environment, or the master's keys for its backup bucket)",
       );
   const to = [
     '--to <place>',
@@ -78,8 +84,8 @@ export function addBackupCommands(program: Command): void {
   ] as const;
   placed('create', 'take a consistent backup of a running cluster')
     .option(...to)
-    .option('--compression <name>', 'compress the backup with none, gzip or zstd', 'zstd')
-    .option('--with-keys', 'also write the CA, all other keys and the configuration to NAME.keys')
+    .option('--compression <name>', 'compression method: none, gzip or zstd', 'zstd')
+    .option('--with-keys', 'also write the CA, all other keys and the configuration to a .keys file next to the backup')
     .action(async (_, command: Command) =>
       (await import('../commands/backup.ts')).backupCreate(command.optsWithGlobals()),
     );
@@ -99,7 +105,7 @@ export function addBackupCommands(program: Command): void {
   );
   placed(
     'restore <file>',
-    'restore a backup, or the newest in a directory or bucket, into a new or stopped cluster (on new hosts, use "init --from-backup")',
+    'restore a backup file, or the newest backup in a directory or bucket, into a new or stopped cluster (on new hosts, use "init --from-backup")',
     diskCommand,
   )
     .option('--masters <n>', 'number of masters of a new cluster (default 3)', wholeNumber)

@@ -21,7 +21,7 @@ export function addChaosCommands(program: Command): void {
     .option('--clients <n>', 'concurrent clients', wholeNumber, 12)
     .option(
       '--api <names>',
-      'APIs that the clients use: kubernetes, etcd or both, comma-separated (default: all that are served)',
+      'APIs that the clients use: kubernetes, etcd or both, comma-separated (default: all that are available)',
     )
     .option('--seed <n>', 'seed of the fault schedule (default: random, and printed)', wholeNumber)
     .option(

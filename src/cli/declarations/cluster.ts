@@ -29,16 +29,16 @@ export function addClusterCommands(program: Command): void {
     .option('--certificate-minutes <n>', 'certificate lifetime (default 525600, a year; new clusters)', wholeNumber)
     .option(
       '--apiserver-config <file>',
-      'JSON file with the "apiServer" section of master.json: auditing, OIDC, webhooks (new clusters)',
+      'JSON file with the "apiServer" section of master.json, such as auditing, OIDC and webhooks (new clusters)',
     )
     .option(
       '--agent-config <file>',
-      'JSON file with settings of agent.json: evictions, logs, images, registry (new clusters)',
+      'JSON file with settings of agent.json, such as evictions, logs and images (new clusters)',
     )
     .option('--cloud-provider <address>', 'address of a cloud provider: unix:PATH or HOST:PORT (new clusters)')
     .option(
       '--virtual-address <address>',
-      'virtual IP held by the leader and used in the kubeconfig, or auto (new clusters)',
+      'virtual IP that the leader holds and the kubeconfig uses; "auto" chooses an address (new clusters)',
     )
     .option('--ip-family <family>', 'ipv4, ipv6 or dual, for hosts, pods and Services (default ipv4; new clusters)')
     .option('--encrypt-pod-traffic', 'encrypt pod traffic between nodes with WireGuard (new clusters)')
@@ -51,7 +51,7 @@ export function addClusterCommands(program: Command): void {
     .option('--purge', 'also delete its data, except backups')
     .option(
       '--grace-period <seconds>',
-      "longest wait for pods to exit (default: each pod's own; 0 with --purge)",
+      "maximum time to wait for pods to exit (default: each pod's grace period; 0 with --purge)",
       wholeNumber,
     )
     .action(async (_, command: Command) => (await import('../commands/down.ts')).down(command.optsWithGlobals()));
