@@ -29,7 +29,7 @@ afterAll(async () => {
 
 test('recovery is refused while a quorum is running or could be started', async () => {
   const living = await cluster.trimast('recover', '--yes');
-  expect([living.code, living.stderr]).toEqual([1, expect.stringContaining('leads and has a quorum')]);
+  expect([living.code, living.stderr]).toEqual([1, expect.stringContaining('is the leader and has a quorum')]);
   await cluster.must('kill', 'all-masters');
   const disks = await cluster.trimast('recover', '--yes');
   expect([disks.code, disks.stderr]).toEqual([1, expect.stringContaining('start them with "trimast up"')]);

@@ -98,7 +98,7 @@ test('a pod gets a block volume as a raw device', async () => {
 test('give-up abandons the volumes of a lost node, and the StatefulSet continues on another node', async () => {
   const lost = (await pod('db-0')).spec!.nodeName!;
   const early = await cluster.trimast('volume', 'give-up', lost, '--yes');
-  expect([early.code, early.stderr]).toEqual([1, expect.stringContaining(`node "${lost}" answers`)]);
+  expect([early.code, early.stderr]).toEqual([1, expect.stringContaining(`node "${lost}" is reachable`)]);
   await cluster.must('stop', lost);
   const isSilent = async () => {
     const { status } = await cluster.json<Node>(`get node ${lost}`);

@@ -25,7 +25,8 @@ export interface ApplyOptions extends ApiOptions, DryRunOption {
 
 export async function apply(options: ApplyOptions): Promise<void> {
   if (options.forceConflicts && !options.serverSide) throw usageError('--force-conflicts needs --server-side');
-  if (options.serverSide && options.dryRun === 'client') throw usageError('--server-side needs --dry-run=server');
+  if (options.serverSide && options.dryRun === 'client')
+    throw usageError('--server-side cannot be used with --dry-run=client: use --dry-run=server');
   const manifests = readManifests(options.filename, options.recursive);
   await withSession(options, async (session) => {
     const failures = new Failures();

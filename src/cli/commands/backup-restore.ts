@@ -123,7 +123,7 @@ function refuseRunning(cluster: Cluster, paths: ClusterPaths): void {
   const running = membersOfKind(cluster, 'master').filter(({ name }) => runningProcess(paths.runDir, name));
   if (running.length === 0) return;
   throw new CliError(
-    `${running.map(({ name }) => name).join(', ')} ${running.length === 1 ? 'is' : 'are'} still running, and a restore replaces the state of` +
+    `${running.map(({ name }) => name).join(', ')} ${running.length === 1 ? 'is' : 'are'} still running, and a restore replaces the state of ` +
       'all masters. Stop the cluster with "trimast down" first, or restore into another cluster with --dir',
   );
 }

@@ -25,7 +25,8 @@ export async function deleteObjects(
   names: readonly string[],
   options: DeleteCommandOptions,
 ): Promise<void> {
-  if (options.force && options.gracePeriod) throw usageError('--force needs --grace-period=0, or none');
+  if (options.force && options.gracePeriod)
+    throw usageError('--force cannot be used with a --grace-period other than 0');
   await withSession(options, async (session) => {
     const locations = await locateObjects(session, argumentsOf(typed, names), options);
     if (locations.length === 0) process.stdout.write('No resources found\n');

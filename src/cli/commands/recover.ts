@@ -107,7 +107,7 @@ async function refuseLivingQuorum(cluster: Cluster, paths: ClusterPaths): Promis
     );
     if (running.length >= quorum) {
       throw new CliError(
-        `${running.length} of ${masters.length} masters are running, which is a quorum: they may elect a leader at any time.` +
+        `${running.length} of ${masters.length} masters are running, which is a quorum: they may elect a leader at any time. ` +
           'See "trimast status" and "trimast logs MASTER". If they never elect one, stop the masters whose data is lost with "trimast stop MASTER"',
       );
     }

@@ -115,7 +115,7 @@ export async function volumeBackupEnable(options: EnableOptions): Promise<void> 
     }
     if (sharesKeys)
       process.stderr.write(
-        'Warning: nodes get these bucket keys, which also give access to the state backups. Root on a node could read or' +
+        'Warning: nodes get these bucket keys, which also reach the state backups. Root on a node could read or ' +
           `delete those.\n${sharedKeysRemedy(to)}.\n`,
       );
     // If this cluster does not own the repository, returns before the state backup below: a restored cluster must not
@@ -147,7 +147,7 @@ function planSpec(options: EnableOptions, old: VolumeBackupPolicy | undefined, s
     weekly: options.keepWeekly ?? weekly,
     monthly: options.keepMonthly ?? monthly,
   };
-  if (keep.last < 1) throw new CliError('--keep: at least 1', { exitCode: 2 });
+  if (keep.last < 1) throw new CliError('--keep must be at least 1', { exitCode: 2 });
   const s3 = to === old?.spec.to ? old.spec.s3 : undefined;
   // An existing policy gets `limitPause` only on request, because the limit could make the backups of a busy volume
   // fail.
