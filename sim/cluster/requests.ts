@@ -8,7 +8,10 @@ import { objectKey } from '../../src/apiserver/keys.ts';
 import type { ObjectKey } from '../../src/client/types.ts';
 import type { EventQueue } from '../event-queue.ts';
 
-/** A write without a response may be committed, or stay invisible to its writer, for this long. */
+/**
+ * A write without a response may be committed, or stay invisible to its writer, for this long. Time without a leader
+ * does not count, because the write may wait in a log meanwhile.
+ */
 const uncertainForMs = 45_000;
 
 const isDefinite = (error: unknown) => error instanceof ApiError && error.code < 500;
@@ -18,15 +21,24 @@ export class Requests {
   /** The deletion requests that are pending or had an unknown outcome, by store key. */
   readonly #deletions = new Map<string, Set<{ readonly actor: string; readonly sentMs: number }>>();
   readonly #uncertainSinceMs = new Map<string, number>();
+  #leaderlessMs = 0;
 
   constructor(events: EventQueue) {
     this.#events = events;
   }
 
+  get #nowMs(): number {
+    return this.#events.nowMs - this.#leaderlessMs;
+  }
+
+  hadNoLeader(durationMs: number): void {
+    this.#leaderlessMs += durationMs;
+  }
+
   async deletion(actor: string, resource: GroupVersionResource, key: ObjectKey, sent: Promise<void>): Promise<void> {
     const storeKey = objectKey(resource, key.namespace, key.name);
     const open = this.#deletions.get(storeKey) ?? new Set();
-    const request = { actor, sentMs: this.#events.nowMs };
+    const request = { actor, sentMs: this.#nowMs };
     this.#deletions.set(storeKey, open.add(request));
     await sent.catch((error: unknown) => {
       if (isDefinite(error)) open.delete(request);
@@ -50,7 +62,7 @@ export class Requests {
   }
 
   failed(subject: string, error: unknown): void {
-    if (!isDefinite(error)) this.#uncertainSinceMs.set(subject, this.#events.nowMs);
+    if (!isDefinite(error)) this.#uncertainSinceMs.set(subject, this.#nowMs);
   }
 
   isUncertain(subject: string): boolean {
@@ -58,6 +70,6 @@ export class Requests {
   }
 
   #isRecent(atMs: number): boolean {
-    return this.#events.nowMs - atMs < uncertainForMs;
+    return this.#nowMs - atMs < uncertainForMs;
   }
 }

@@ -179,6 +179,7 @@ export class World {
     history.onChange((change) => this.note(() => traceLine(change, this.requests.deleters(change.key))));
     for (const check of [checkDeletions, checkEvictions, checkBudgets, checkPlacement, checkEndpoints]) check(this);
     const rest = new Rest(this);
+    this.every(1_000, () => this.masters.some(({ isLeader }) => isLeader) || this.requests.hadNoLeader(1_000));
     for (const host of [...this.masters, ...this.machines, users]) host.start();
     this.#runUntil('startup', startupMs, () => (users.isSetUp ? undefined : 'the first objects are not created'));
 

@@ -80,7 +80,8 @@ export function checkBudgets(world: World): void {
     if (!before || !isHealthy(before) || isHealthy(after)) return;
     const application = applicationOf(before);
     const budget = history.get<PodDisruptionBudget>(resources.podDisruptionBudgets, application);
-    const isEvicted = startsDeletion(change) && requests.deleters(key).join() === 'eviction';
+    const isMarked = after?.status?.conditions?.some(({ reason }) => reason === 'EvictionByEvictionAPI');
+    const isEvicted = isMarked && startsDeletion(change) && requests.deleters(key).join() === 'eviction';
     if (!budget || !isEvicted) return void failures.push({ application, revision, atMs: events.nowMs });
     const isRelevant = (one: { readonly application: string; readonly atMs: number }) =>
       one.application === application && isRecent(one);
