@@ -43,7 +43,10 @@ export function deploymentController(context: ControllerContext): Runnable {
     await sets.changeHands(deployment, claimed);
     // The watch event for an adopted ReplicaSet requeues the Deployment.
     if (claimed.adopt.length > 0) return undefined;
-    const livePodsOf = (set: ReplicaSet) => pods.byIndex('controller', set.metadata!.uid!).filter(isLive).length;
+    const livePodsOf = ({ metadata }: ReplicaSet) =>
+      pods
+        .byIndex('controller', metadata!.uid!)
+        .filter((pod) => pod.metadata?.namespace === metadata!.namespace && isLive(pod)).length;
     const plan = planDeployment({ deployment, replicaSets: claimed.owned, livePodsOf, nowMs: loop.nowMs });
     const collisions = await Promise.all(plan.actions.map((action) => act(deployment, action)));
     if (collisions.includes(true)) {

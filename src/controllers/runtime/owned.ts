@@ -34,9 +34,14 @@ export class Owned<T extends TypedObject> {
     this.#pending = new PendingWrites(this.informer);
   }
 
-  /** Returns the objects that `owner` controls, in no particular order. */
+  /**
+   * Returns the objects that `owner` controls, in no particular order. A reference from another namespace, as in a
+   * copied object, does not count.
+   */
   of(owner: TypedObject): T[] {
-    return this.informer.byIndex('controller', owner.metadata?.uid ?? '');
+    const { uid = '', namespace } = owner.metadata ?? {};
+    const named = this.informer.byIndex('controller', uid);
+    return namespace ? named.filter(({ metadata }) => metadata?.namespace === namespace) : named;
   }
 
   /** Returns the objects that `owner` controls, and the objects in its namespace that have no controller. */
