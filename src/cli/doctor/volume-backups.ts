@@ -21,7 +21,7 @@ export async function examineVolumeBackups(access: ClusterAccess): Promise<Findi
       policy && (await client.list<PersistentVolumeClaim>(resources.persistentVolumeClaims, options)).items;
     return checkVolumeBackups({ policy, backups, claims }, Date.now());
   } catch (error) {
-    // Older masters lack these kinds.
+    // Masters of earlier versions do not serve the volume backup resources.
     if (isReason(error, 'NotFound')) return [];
     const message = `volume backups could not be checked: ${(error as Error).message}`;
     return [findingsOf('backups').warning(message, 'Run "trimast doctor" again when the API answers')];

@@ -16,7 +16,8 @@ export async function detachVolumes(agentData: string): Promise<void> {
     for (const image of globSync('volumes/*/image', { cwd: disk }))
       for (const device of await loopDevicesOf(join(disk, image)))
         await detachLoop(device).catch(async (error: unknown) => {
-          // The error is ignored if the device is gone: a device that was mounted detaches itself.
+          // The error is ignored if the image has no loop device left: a device that was mounted is detached
+          // automatically.
           if ((await loopDevicesOf(join(disk, image))).length > 0) throw error;
         });
 }

@@ -144,7 +144,7 @@ export function narrow(code: string): string {
   return code.replace(/[^\0-\x7f]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
-/** Writes the directory atomically. An existing directory of this name has the same content. */
+/** Writes the directory atomically, unless it exists. Its name is a hash, so an existing one has the same content. */
 function writeFolder(folder: string, files: ReadonlyMap<string, string>): void {
   if (stateOf(folder) !== '') return;
   const building = mkdtempSync(join(dirname(folder), `building-${prefix}`));

@@ -17,8 +17,8 @@ const isBuilt = !mainScript.endsWith('.ts');
 export const isFromNpm = !isBuilt && !existsSync(join(repositoryRoot, 'package-lock.json'));
 export const isPackage = isBuilt || isFromNpm;
 /**
- * The command that starts every component, also under systemd. The file may be missing in a container image that holds
- * only the sources.
+ * The path of the `trimast` launcher, which the systemd units run. The file may be missing in a container image that
+ * holds only the sources.
  */
 export const launcher = isBuilt ? join(repositoryRoot, '../trimast') : canonical(join(repositoryRoot, 'trimast'));
 

@@ -22,7 +22,10 @@ export function ownSubnets(interfaces = networkInterfaces()): string[] {
   return Object.values(interfaces).flatMap((infos = []) => infos.flatMap(({ cidr }) => cidr ?? []));
 }
 
-/** Returns the address of the default route, preferring IPv4. Without a default route, returns the first address. */
+/**
+ * Returns this host's address on the interface of the default route, preferring IPv4. Without a default route, returns
+ * the first address, again preferring IPv4.
+ */
 export async function mainAddress(own: readonly OwnAddress[]): Promise<string | undefined> {
   for (const family of ['-4', '-6'] as const) {
     const { stdout } = await tryRun('ip', [family, '-j', 'route', 'show', 'default']).catch(() => ({ stdout: '' }));

@@ -42,7 +42,7 @@ export interface NewMaster {
   readonly worker: boolean;
   /** The agent's settings, if the host is also a worker. */
   readonly settings?: AgentSettings | undefined;
-  /** Called just before the configuration is written that makes this host a master. */
+  /** Called just before master.json is written, which makes this host a master. */
   readonly beforeConfig?: () => void;
 }
 

@@ -41,7 +41,8 @@ export async function planMachineBackup(
   const plain = (config: BackupConfig | undefined) => ({ config, writeFiles: () => undefined });
   const old = (keys?.config as Partial<MasterConfig> | undefined)?.backup;
   if (keys && !old && !asksForSchedule(options)) return plain(undefined);
-  // The default directory replaces a relative path, which referred to a local cluster's directory.
+  // A relative path in the restored schedule referred to a local cluster's directory, so the default directory is used
+  // instead.
   const kept = old && (isBucket(old.to) || isAbsolute(old.to) ? old : { ...old, to: paths.backupsDir });
   const config = applyScheduleOptions(kept ?? defaultBackup(paths.backupsDir, options, Date.now()), options);
   if (!config) return plain(undefined);

@@ -97,7 +97,7 @@ export class MachinePaths {
   get podLogsDir(): string {
     return join(this.root, 'var/log/pods');
   }
-  /** The logs of services that do not run under systemd. */
+  /** The logs of services that do not run under systemd, and the audit log of a hardened master. */
   get logsDir(): string {
     return join(this.root, 'var/log/trimast');
   }

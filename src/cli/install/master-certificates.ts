@@ -1,6 +1,6 @@
 /**
- * Issues the certificates on a host that has the CA key: the master's, the administrator's and the etcd client's. Also
- * writes the kubeconfig.
+ * Issues the certificates on a host that has the CA key: those of the master, the front proxy, the administrator and
+ * the etcd client. Also writes the kubeconfig.
  */
 import { isIP } from 'node:net';
 import {

@@ -5,8 +5,8 @@
  *   network must keep trying.
  * - KillMode=process: pods are children of containerd's shims, and must survive a stop of the agent or containerd.
  * - No RuntimeDirectory: when a service stops, systemd would remove /run/trimast, which holds the pods' mounts.
- * - No StateDirectory: at each start systemd would close /var/lib/trimast to the master, or give all of it to the
- *   master.
+ * - No StateDirectory: at each start systemd would either lock the master's user out of /var/lib/trimast, or make
+ *   that user the owner of everything in it.
  */
 import { masterAccountName } from '../../lib/fs/master-account.ts';
 import type { MachinePaths } from './machine-paths.ts';

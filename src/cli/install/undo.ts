@@ -38,7 +38,7 @@ export async function undoOnFailure(
   try {
     await action();
   } catch (error) {
-    // A CA key that existed before has a new name if the setup has created a CA.
+    // If the setup created a CA, it renamed any existing CA key. Those keys are kept and renamed back.
     const replacedKeys = filesBelow(paths.configDir).filter(
       (file) => basename(file).startsWith(replacedKeyPrefix) && !spared.has(file),
     );

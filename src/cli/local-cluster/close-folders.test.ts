@@ -10,7 +10,7 @@ const mode = (path: string) => statSync(join(paths.dir, path)).mode & 0o777;
 
 beforeEach(() => {
   paths = new ClusterPaths(mkdtempSync(join(tmpdir(), 'cluster-')));
-  // The permissions that release faf274d sets.
+  // The permissions that an earlier release (commit faf274d) sets.
   for (const folder of ['', 'data', 'data/worker-1-containerd', 'pki', 'logs']) {
     mkdirSync(join(paths.dir, folder), { recursive: true });
     chmodSync(join(paths.dir, folder), 0o755);

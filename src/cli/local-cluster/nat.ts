@@ -1,7 +1,7 @@
 /**
  * Lets a local cluster's hosts reach other networks, to pull images, through this host's address. It adds a NAT table,
- * enables forwarding, and adds accept rules if a firewall such as Docker's drops forwarded packets. All of this is
- * removed with the cluster.
+ * enables forwarding, and adds accept rules if a firewall such as Docker's drops forwarded packets. The table and the
+ * rules are removed with the cluster, and forwarding is restored with the last cluster.
  */
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { findProgram } from '../host/detect-runtime.ts';

@@ -1,4 +1,6 @@
-/** The paths of a local cluster. Everything is in its directory, except for its containers' mounts. */
+/**
+ * The paths of a local cluster. Everything is in its directory, except for containerd's runtime files (`runtimeDir`).
+ */
 
 import { createHash } from 'node:crypto';
 import { homedir } from 'node:os';

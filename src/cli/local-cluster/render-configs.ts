@@ -120,7 +120,7 @@ function bothFamilies({ network }: Cluster, range: 'podCidr' | 'serviceCidr'): s
   return network.ipv6 ? `${network[range]},${network.ipv6[range]}` : network[range];
 }
 
-/** Returns the tenth address of each Service range. */
+/** Returns the cluster DNS addresses: host number 10 of each Service range. */
 function dnsAddresses({ network }: Cluster): string[] {
   const ranges = [network.serviceCidr, ...(network.ipv6 ? [network.ipv6.serviceCidr] : [])];
   return ranges.map((range) => hostAt(range, 10));

@@ -126,7 +126,10 @@ const narrowestIgnoredPrefix = 15;
 export const portBlocks = { start: 10_240, count: 80, size: 256 } as const;
 export const masterPorts = { api: 6443, grpc: 6444, raft: 6445, etcd: 2379 } as const;
 
-/** @throws RangeError when a number is out of bounds or no free range is left. */
+/**
+ * @throws RangeError when a number is out of bounds, no free range or port block is left, the virtual address is
+ * invalid, or an option does not work with hollow nodes.
+ */
 export function planCluster(request: TopologyRequest): Cluster {
   checkCount('masters', request.masters, 1, limits.masters);
   checkCount('workers', request.workers, 0, limits.workers);

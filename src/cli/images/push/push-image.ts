@@ -59,7 +59,7 @@ export async function pushImage(
 
   /**
    * Returns the descriptor of the pushed manifest. If only one platform of an index is available, that platform's
-   * manifest replaces the index.
+   * manifest replaces the index. If several but not all are, a new index lists those.
    */
   const pushManifest = async (manifest: Descriptor, reference: string | undefined): Promise<Descriptor> => {
     if (manifest.size > maxManifestBytes) throw new CliError(`${manifest.digest} is too large for a manifest`);
