@@ -20,7 +20,7 @@ function withoutActions(command: Command): Command {
   return command.action(() => undefined);
 }
 
-test("every command in the manual's code blocks is accepted by the CLI", () => {
+test("every trimast command in the manual's code blocks is accepted by the CLI's parser", () => {
   const lines = new Set(globSync(['*.md', 'docs/**/*.md'], { cwd: root }).flatMap(commandsIn));
   expect(lines.size).toBeGreaterThan(50);
   for (const line of lines) {

@@ -17,15 +17,18 @@ function withImports(files: readonly string[]): Set<string> {
   return all;
 }
 
-test.each(['master', 'agent', 'lb'])('%s: every dynamically imported module is preloaded by loadLateParts', (kind) => {
-  const command = join(commands, `${kind}.ts`);
-  const atStart = withImports([command]);
-  expect(atStart.size).toBeGreaterThan(10);
-  const afterStart = withImports(pathsIn(command, laterImport));
-  // Only masters issue certificates. The other components use this module only for file names.
-  const unused = kind === 'master' ? undefined : join(commands, '../../pki/pki-directory.ts');
-  const later = [...atStart]
-    .filter((file) => file !== command && file !== unused)
-    .flatMap((file) => pathsIn(file, laterImport));
-  expect(later.filter((file) => !atStart.has(file) && !afterStart.has(file))).toEqual([]);
-});
+test.each(['master', 'agent', 'lb'])(
+  '%s: the modules that its dependencies import dynamically are loaded at startup or preloaded',
+  (kind) => {
+    const command = join(commands, `${kind}.ts`);
+    const atStart = withImports([command]);
+    expect(atStart.size).toBeGreaterThan(10);
+    const afterStart = withImports(pathsIn(command, laterImport));
+    // Only masters issue certificates. The other components use this module only for file names.
+    const unused = kind === 'master' ? undefined : join(commands, '../../pki/pki-directory.ts');
+    const later = [...atStart]
+      .filter((file) => file !== command && file !== unused)
+      .flatMap((file) => pathsIn(file, laterImport));
+    expect(later.filter((file) => !atStart.has(file) && !afterStart.has(file))).toEqual([]);
+  },
+);

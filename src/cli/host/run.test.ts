@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { run, tryRun } from './run.ts';
 
-test('distinguishes a timeout from a kill by another process', async () => {
+test('distinguishes a timeout from termination by a signal', async () => {
   const slow = await tryRun('sleep', ['300'], '', 10);
   expect(slow).toMatchObject({ exitCode: 128, stderr: 'did not end within 0.01 s' });
   const killed = await tryRun('sh', ['-c', 'echo no >&2; kill -KILL $$']);

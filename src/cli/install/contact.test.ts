@@ -80,7 +80,7 @@ test('shows both times when the clocks differ', async () => {
   );
 });
 
-test('reports a peer that is not a master, and a closed port', async () => {
+test('reports a peer that is not a master, a closed port and an incomplete token', async () => {
   const silent = createPlainServer((socket) => socket.resume().end('hello\n'));
   const port = await freePort('127.0.0.1');
   await new Promise<void>((resolve) => silent.listen(port, '127.0.0.1', resolve));

@@ -29,7 +29,7 @@ afterAll(async () => {
   rmSync(paths.root, { recursive: true });
 });
 
-test('a new cluster is backed up by default, at once if an option asks for it, and not with --no-backup', async () => {
+test('a new cluster gets a backup schedule with a delayed start, no delay with --backup-keep, and no schedule with --no-backup', async () => {
   const { config } = await planMachineBackup(paths, {});
   expect(config).toMatchObject({ schedule: '12h', to: paths.backupsDir, keepManual: true, minFreeBytes: 2 ** 30 });
   expect(Date.parse(config!.notBefore!)).toBeGreaterThan(Date.now());
@@ -60,7 +60,7 @@ test('a bucket is checked, and credentials from the environment are stored for t
   await expect(planMachineBackup(paths, { backupTo: 's3://bucket/p' })).rejects.toThrow('cannot be used');
 });
 
-test('a restored cluster keeps its schedule, or its lack of one', async () => {
+test('a restored cluster keeps its schedule or its lack of one, and uses the default directory without S3 credentials', async () => {
   const old = {
     schedule: '1h',
     to: 's3://bucket/p',

@@ -15,4 +15,4 @@ test.each<[string, MembershipView[], boolean]>([
   ['only a master of an earlier epoch answers', [{ ...removed, epoch: 4 }], false],
   ['another cluster answers', [{ ...removed, clusterId: 'other', epoch: 9 }], false],
   ['an empty master answers', [{ ...member, memberIds: [] }], false],
-])('%s', (_, views, expected) => expect(isReplaced(own, views)).toBe(expected));
+])('isReplaced decides correctly when %s', (_, views, expected) => expect(isReplaced(own, views)).toBe(expected));

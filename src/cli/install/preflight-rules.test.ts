@@ -49,7 +49,7 @@ const machine = (
 const net = (change: Partial<NetworkRequest>, occupied = good.occupied) =>
   networkProblem({ ...network, ...change }, occupied);
 
-describe('each problem is reported in one line that says what to do', () => {
+describe('setup problems are reported in one line', () => {
   test.each<[string, string | undefined, RegExp]>([
     ['no root', rightsProblem({ platform: 'linux', isRoot: false }, 'init'), /sudo trimast init/],
     ['no Linux', rightsProblem({ platform: 'darwin', isRoot: true }, 'init'), /run Linux.*trimast up/],

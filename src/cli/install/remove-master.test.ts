@@ -26,7 +26,7 @@ function put(file: string, content = 'x'): string {
 }
 const inPki = (name: string) => join(paths.pkiDir, name);
 
-test("a host that stays a worker keeps its node's files, and no key of the masters", () => {
+test("removing the master's files from a host that stays a worker keeps the node's files and deletes the masters' keys", () => {
   const nodes = ['ca.crt', 'node-m1.crt', 'node-m1.key', 'node-m1.key.previous'];
   const masters = ['ca.key', 'ca.key.next-1', 'service-account.key', 'admin.key', 'm1.key', 'm1.identity.key'];
   for (const name of [...nodes, ...masters, 'm1.epoch.json', 'front-proxy/ca.key']) put(inPki(name));
@@ -39,7 +39,7 @@ test("a host that stays a worker keeps its node's files, and no key of the maste
   expect(readdirSync(paths.configDir)).toEqual(['agent.json', 'company.crt', 'pki']);
 });
 
-test('keepKeys never overwrites different keys that it saved earlier beside the backups', () => {
+test('keepKeys keeps a copy of an earlier keys file in the backup directory if the keys have changed', () => {
   put(paths.serviceAccountKeyFile, 'first');
   keepKeys(paths, config);
   keepKeys(paths, config);

@@ -6,7 +6,7 @@ import { MachinePaths } from './machine-paths.ts';
 import { machineServices } from './services.ts';
 import { pauseFileOf } from './supervisor.ts';
 
-it('stops a service without systemd after a reboot has emptied /run', async () => {
+it('without systemd, stopping a service writes its pause file even after a reboot has emptied /run', async () => {
   const paths = new MachinePaths(mkdtempSync(join(tmpdir(), 'trimast-services-')));
   onTestFinished(() => rmSync(paths.root, { recursive: true }));
   await machineServices(paths, { foreground: true }).end('master');

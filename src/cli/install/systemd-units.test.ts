@@ -6,7 +6,7 @@ const unit = renderUnit('agent', new MachinePaths(), { trimast: '/usr/bin/trimas
 const earlier = unit.replace(/^After=remote-fs.*\n/m, '');
 const after = (text: string) => [...text.matchAll(/^After=(.*)$/gm)].flatMap(([, names]) => names!.split(' '));
 
-test('the agent stops before the services that its volumes need', () => {
+test("the agent's unit is ordered after the storage services, so that it stops before them", () => {
   const needed = ['remote-fs.target', 'open-iscsi.service', 'iscsid.service', 'multipathd.service'];
   expect(after(unit)).toEqual(expect.arrayContaining(needed));
 });

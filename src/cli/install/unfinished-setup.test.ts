@@ -21,7 +21,7 @@ test('only the same command continues an interrupted setup, also with a new toke
   expect(setup('init', { ...options, fromBackup: 'file' }).plan).toBeUndefined();
 });
 
-test('the record survives a failed later run, and is removed on success', async () => {
+test('the record survives a continued run that fails, and is removed on success', async () => {
   setup().record('plan');
   await expect(setup().run(() => Promise.reject(new Error('no')))).rejects.toThrow('no');
   expect(setup().plan).toBe('plan');

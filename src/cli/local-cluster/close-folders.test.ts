@@ -21,7 +21,7 @@ beforeEach(() => {
 afterEach(() => rmSync(paths.dir, { recursive: true, force: true }));
 
 describe('closeClusterFolders', () => {
-  it("restricts the permissions that an earlier version left open, except inside containers' directories", () => {
+  it("restricts the permissions that an earlier version left open, but not those of containerd's data directory", () => {
     expect(closeClusterFolders(paths)).toEqual([]);
     expect(['', 'data', 'pki', 'logs'].map(mode)).toEqual([0o700, 0o700, 0o700, 0o700]);
     expect(['cluster.json', 'pki/ca.crt', 'logs/master-1.log.1'].map(mode)).toEqual([0o600, 0o600, 0o600]);

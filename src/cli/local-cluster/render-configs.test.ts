@@ -51,7 +51,7 @@ describe('renderAgent', () => {
     expect(config.masters[0]).toBe(`${member('master-1').address}:6444`);
   });
 
-  it('configures one process to simulate many nodes, with a certificate for each', () => {
+  it('configures one process to simulate many nodes, with a directory for their certificates', () => {
     const config = renderAgent(cluster, member('hollow'), paths, files);
     expect(config.runtime).toEqual({ kind: 'hollow', nodes: 5, certDir: '/pki' });
   });

@@ -53,7 +53,7 @@ describe('planCluster', () => {
     );
   });
 
-  it('keeps interface names within 15 characters and derives every name from the id', () => {
+  it('keeps interface names within 15 characters, and derives bridge and namespace names from the cluster ID', () => {
     fc.assert(
       fc.property(shapes, (shape) => {
         const { id, members, network } = plan({ ...shape, runtime: 'containerd' });
@@ -66,7 +66,7 @@ describe('planCluster', () => {
     );
   });
 
-  it('never plans a range that overlaps one in use, nor two that overlap each other', () => {
+  it('plans host and pod ranges that avoid those in use, and that overlap neither each other nor the Service range', () => {
     const used = fc.array(
       fc.tuple(fc.integer({ min: 64, max: 254 }), fc.integer({ min: 0, max: 255 }), fc.integer({ min: 16, max: 32 })),
       { maxLength: 40 },
@@ -129,7 +129,7 @@ describe('planCluster', () => {
 });
 
 describe('dual stack', () => {
-  it('gives hosts, pods and Services IPv6 ranges that do not overlap, and each host an IPv6 address', () => {
+  it("gives hosts, pods and Services separate IPv6 ranges, and derives a host's IPv6 address from its IPv4 address", () => {
     const cluster = plan({ ipFamily: 'dual', hash: 'abcdef0123456789' });
     expect(cluster.network.ipv6).toEqual({
       hostCidr: 'fdab:cdef:123:1::/64',
@@ -188,7 +188,7 @@ describe('nodeNames', () => {
 });
 
 describe('parseCidr', () => {
-  it('reads ranges and addresses, and refuses the rest', () => {
+  it('parses IPv4 ranges and addresses, and rejects malformed or IPv6 input', () => {
     expect(parseCidr('10.1.2.3/24')).toEqual(parseCidr('10.1.2.0/24'));
     expect(parseCidr('255.255.255.255').prefixLength).toBe(32);
     for (const wrong of ['', '10.0.0', '10.0.0.256', '10.0.0.0/33', 'fd00::/8'])
