@@ -14,12 +14,12 @@ export function addImageCommands(program: Command): void {
     .action(async (name: string, _, command: Command) => (await load()).imageWhere(name, command.optsWithGlobals()));
   imageCommand('prefetch <image>', 'pull an image onto nodes before a pod needs it')
     .option('--nodes <names>', 'pull only onto these nodes (comma-separated; default: all)', commaSeparated)
-    .option('--secret <name>', 'image pull Secret in the namespace')
+    .option('--secret <name>', 'name of an image pull Secret in the selected namespace')
     .option('--service-account <name>', 'use the pull secrets of this service account')
     .option('-n, --namespace <name>', 'namespace')
     .action(async (name: string, _, command: Command) => (await load()).imagePrefetch(name, command.optsWithGlobals()));
   imageCommand('push <source> [name]', "push an archive or an OCI layout directory to the cluster's registry")
-    .option('--node <name>', 'read SOURCE from the images of this node, which must run on this host')
+    .option('--node <name>', 'treat SOURCE as an image stored on the named node, which must run on this host')
     .option('-n, --namespace <name>', 'namespace to use if the image name has none')
     .action(async (source: string, name: string | undefined, _, command: Command) =>
       (await import('../commands/image-push.ts')).imagePush(source, name, command.optsWithGlobals()),
@@ -30,7 +30,7 @@ export function addImageCommands(program: Command): void {
     .action(async (_, command: Command) => (await maintenance()).imageCheck(command.optsWithGlobals()));
   imageCommand(
     'adopt [repository]',
-    'register images that are on the disks but have no record, for example after a restore',
+    "register images that are on the nodes' disks but have no registry record, for example after a restore",
   )
     .option('-n, --namespace <name>', 'only this namespace (default: all)')
     .addOption(
@@ -47,7 +47,7 @@ export function addImageCommands(program: Command): void {
     .option('--older-than <duration>', 'keep manifests pushed within this time (default: 1h)')
     .option(
       '--unrecorded',
-      'delete the images and layers that "image check" lists as without a record, instead of manifests',
+      'instead of untagged manifests, delete the images and layers that "image check" lists as having no record',
     )
     .option('--dry-run', 'only list what would be deleted')
     .action(async (repository: string | undefined, _, command: Command) =>

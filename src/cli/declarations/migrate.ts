@@ -19,12 +19,12 @@ export function addMigrateCommand(program: Command): void {
     .option('--include <pattern>', 'also copy these objects of system namespaces (repeatable)', collect)
     .option('--storage-class <old=new>', 'create the claims of storage class OLD with class NEW (repeatable)', pair)
     .option('--node <old=new>', "replace a node's name in selectors and affinities (repeatable)", pair)
-    .option('--drop-traefik-config', "confirm that the values of Traefik's HelmChartConfig are not migrated")
+    .option('--drop-traefik-config', "confirm that the values in Traefik's HelmChartConfig will not be migrated")
     .option('--copy-live', 'copy volumes even while pods write to them')
     .option('--check-volumes', 'only create the claims and examine their volumes, while the source keeps running')
     .option(
       '--overwrite-volume <namespace/name>',
-      "replace an earlier copy of this claim, deleting the target's changes (repeatable)",
+      'replace an earlier copy of this claim, discarding changes made in the target cluster (repeatable)',
       collect,
     )
     .option(

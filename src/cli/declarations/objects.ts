@@ -92,7 +92,7 @@ export function addObjectCommands(program: Command): void {
     .option('--pretty', "print the log of a local cluster's component as text instead of JSON")
     .option(
       '--input <file>',
-      'sample lines for "logs test -f PIPELINE.yaml", which previews what a LogPipeline would send',
+      'file of sample log lines for "logs test -f PIPELINE.yaml", which previews what a LogPipeline would send',
     )
     .action(async (name: string | undefined, second: string | undefined, _, command: Command) =>
       (await import('../commands/logs.ts')).logs(name, second, command.optsWithGlobals()),
@@ -101,7 +101,8 @@ export function addObjectCommands(program: Command): void {
 
 /** Refuses a repeated selector. kubectl keeps only the last one, and so selects more than the user meant. */
 function once(value: string, previous: string | undefined): string {
-  if (previous !== undefined) throw new InvalidArgumentError('Give it once, with commas between the conditions.');
+  if (previous !== undefined)
+    throw new InvalidArgumentError('Use this option only once, with commas between the conditions.');
   return value;
 }
 

@@ -27,7 +27,7 @@ export function addVolumeBackupCommands(volume: Command): void {
   anywhereCommand(backup, 'enable', 'back up all local volumes on a schedule, or change the settings')
     .option(
       '--to <place>',
-      "s3://bucket/prefix, or a directory that all nodes share (default: the state backups' bucket)",
+      's3://bucket/prefix, or a directory that all nodes share (default: the bucket for cluster state backups)',
     )
     .option('--schedule <when>', 'an interval such as 6h, or a cron schedule in UTC (default: 24h)')
     .option('--keep <n>', 'number of recent backups to keep per claim (default: 7)', wholeNumber)
@@ -81,14 +81,14 @@ export function addVolumeBackupCommands(volume: Command): void {
     .option('--node <name>', 'node to restore onto (default: the original node, else the one with the fewest volumes)')
     .option('--allow-damaged', 'keep the volume even if some files of the backup cannot be read')
     .option('--dry-run', 'only print the plan')
-    .option('--yes', 'confirm that unreachable nodes are permanently lost')
+    .option('--yes', 'confirm that unreachable nodes with these volumes are permanently lost, and delete those nodes')
     .action(async (claims: string[], _, command: Command) =>
       (await import('../commands/volume-backup-restore.ts')).volumeBackupRestore(claims, command.optsWithGlobals()),
     );
   inNamespace(volume, 'move [claims...]', 'move local volumes to another node; their pods are evicted')
     .option('--from <node>', 'move all claims on this node, in every namespace')
-    .option('--to <node>', 'target node (default: the one with the fewest volumes on which the pods fit)')
-    .option('--force', 'move even if the scheduler could not place the pods there')
+    .option('--to <node>', 'target node (default: of the nodes where the pods fit, the one with the fewest volumes)')
+    .option('--force', 'move even if the pods could not be scheduled on the target node')
     .action(async (claims: string[], _, command: Command) =>
       (await import('../commands/volume-move.ts')).volumeMove(claims, command.optsWithGlobals()),
     );

@@ -49,7 +49,7 @@ export async function removeCgroups(cgroups: readonly string[]): Promise<void> {
     }
     if (last === undefined) return;
     if (attempt === attempts)
-      throw new Error('remove cgroups: a cgroup cannot be removed, perhaps because a process in it does not exit', {
+      throw new Error('a cgroup cannot be removed, perhaps because a process in it does not exit', {
         cause: last,
       });
     // Waits before the next attempt, because a killed process takes a moment to exit and leave its cgroup.

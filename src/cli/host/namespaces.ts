@@ -36,6 +36,6 @@ export async function removeNamespace(name: string): Promise<void> {
   if (!existsSync(namespacePath(name))) return;
   const result = await tryRun('ip', ['netns', 'delete', name]);
   if (result.exitCode !== 0 && existsSync(namespacePath(name))) {
-    throw new Error(`remove network namespace ${name}: ${result.stderr.trim()}`);
+    throw new Error(`cannot remove network namespace ${name}: ${result.stderr.trim()}`);
   }
 }

@@ -32,9 +32,12 @@ export function signalProcess(identity: ProcessIdentity, signal: NodeJS.Signals)
     return process.kill(identity.pid, signal);
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ESRCH') return false;
-    throw new Error(`send ${signal} to process ${identity.pid}: not permitted; try as the user who started it`, {
-      cause,
-    });
+    throw new Error(
+      `cannot send ${signal} to process ${identity.pid}: not permitted; run the command as the user who started that process`,
+      {
+        cause,
+      },
+    );
   }
 }
 

@@ -33,7 +33,7 @@ export async function programOf(kind: string, name: string = kind): Promise<stri
     return await program;
   } catch (error) {
     process.stderr.write(
-      `trimast: ${name} runs from the sources, because its bundle could not be built: ${String(error)}`,
+      `trimast: ${name} runs from the sources, because its bundle could not be built: ${String(error)}\n`,
     );
     return mainScript;
   }

@@ -31,7 +31,7 @@ export function tryRun(
     });
     child.once('error', (cause) => reject(new Error(`run ${command}: ${cause.message}`, { cause })));
     child.once('close', (code, signal) => {
-      const why = child.killed ? `did not end within ${timeoutMs / 1000} s` : `ended by ${signal}`;
+      const why = child.killed ? `timed out after ${timeoutMs / 1000} s` : `terminated by ${signal}`;
       resolve({ exitCode: code ?? 128, stdout, stderr: signal ? stderr + why : stderr });
     });
     // Ignores a failed write to stdin: a program that exits without reading its input reports the reason on stderr.

@@ -17,7 +17,7 @@ export async function callMasters<T>(config: MasterConfig, action: (client: Clus
   const credentials = clientCredentials(config.tls);
   const isOwn = ({ id }: { readonly id: number }) => Number(id === config.memberId);
   const masters = [...knownMembers(config)].sort((a, b) => isOwn(a) - isOwn(b));
-  let failure = new CliError('no master is known');
+  let failure = new CliError("no master's address is known");
   for (const { name, grpcAddress } of masters) {
     const client = new GrpcClient(ClusterService, grpcAddress, credentials);
     try {

@@ -9,7 +9,7 @@ const nameHelp = ['--name <name>', 'name in the cluster (default: the host name)
 const addressHelp = ['--address <ip>', 'address that other hosts use to reach this one (default: detected)'] as const;
 const agentConfigHelp = [
   '--agent-config <file>',
-  'JSON file with settings of agent.json: evictions, logs, images, cloud provider',
+  'JSON file with agent.json settings, such as those for evictions, logs, images or a cloud provider',
 ] as const;
 const nodeLabelHelp = ['--node-label <key=value>', 'label for the node (repeatable)', collect] as const;
 const nodeTaintHelp = [
@@ -85,8 +85,8 @@ export function addMachineCommands(program: Command): void {
   program
     .command('leave')
     .description('drain this host and remove it from its cluster; refused if quorum would be lost')
-    .option('--force', 'also delete pods without a controller, and override disruption budgets')
-    .option('--yes', 'skip the confirmation that volumes stay on this host')
+    .option('--force', 'also delete pods without a controller, and override disruption budgets; implies --yes')
+    .option('--yes', 'do not ask for confirmation if volumes remain on this host')
     .option('--timeout <time>', 'time limit for the drain', '5m')
     .action(async (options) => (await import('../commands/leave.ts')).leave(options));
   program
@@ -100,7 +100,9 @@ export function addMachineCommands(program: Command): void {
     .action(async (options) => (await import('../commands/reset.ts')).reset(options));
   program
     .command('set-address [ip]')
-    .description("update this host's configuration and certificates after its IP address has changed, and restart")
+    .description(
+      "update this host's configuration and certificates after its IP address has changed, and restart its services",
+    )
     .addOption(
       new Option(
         '--token <token>',

@@ -32,9 +32,12 @@ export function parseTarget(text: string): Target {
   const [, bracketed, plain, port] = /^(?:\[([0-9a-fA-F:.]+)\]|([\w.-]+))(?::(\d+))?$/.exec(bare) ?? [];
   const host = bracketed ?? plain;
   if (host === undefined || Number(port ?? 1) > 65_535)
-    throw new CliError(`"${text}" is not a master address, such as 10.0.0.11 or master-1.example:6443`, {
-      exitCode: 2,
-    });
+    throw new CliError(
+      `"${text}" is not a master address: expected a host and an optional port, such as 10.0.0.11 or master-1.example:6443`,
+      {
+        exitCode: 2,
+      },
+    );
   return { host, port: Number(port ?? machinePorts.api) };
 }
 
@@ -60,7 +63,9 @@ export async function contactMaster(target: Target, tokenText: string, nowMs = D
     rejectUnauthorized: false,
   });
   if (typeof value.authorities !== 'string' || typeof value.nowMs !== 'number')
-    throw new CliError(`${nameOf(target)} answers, but is not a master that accepts joins: check address and port`);
+    throw new CliError(
+      `${nameOf(target)} responds, but is not a master that accepts joins: check the address and port`,
+    );
   const authority = parseCertificates(value.authorities).find((one) => authorityHash(one) === token.authority);
   if (!authority)
     throw new CliError(
@@ -87,7 +92,7 @@ function checkClock(theirsMs: number, oursMs: number, master: string): void {
   if (Math.abs(theirsMs - oursMs) <= allowedClockDifferenceMs) return;
   const text = (ms: number) => new Date(ms).toISOString().replace(/\.\d+/, '');
   throw new CliError(
-    `the clocks differ: it is ${text(oursMs)} here and ${text(theirsMs)} at ${master}. Certificates might be rejected as not yet valid: set the clock that is wrong ("timedatectl set-ntp true")`,
+    `the clocks differ: it is ${text(oursMs)} here and ${text(theirsMs)} at ${master}. Certificates might be rejected as not yet valid: set the clock that is wrong (with systemd: "timedatectl set-ntp true")`,
   );
 }
 
@@ -138,10 +143,12 @@ function send<T>(
         const { statusCode = 500 } = response;
         if (answer === undefined || statusCode === 404)
           throw new CliError(
-            `${nameOf(target)} answers, but is not a master that accepts joins: check address and port`,
+            `${nameOf(target)} responds, but is not a master that accepts joins: check the address and port`,
           );
         if (statusCode >= 300)
-          throw new CliError(String((answer as { message?: string }).message ?? `the master answered ${statusCode}`));
+          throw new CliError(
+            String((answer as { message?: string }).message ?? `the master responded with status ${statusCode}`),
+          );
         resolve({ value: answer as T, localAddress });
       } catch (error) {
         fail(error as Error);
@@ -167,13 +174,13 @@ export function explainConnection(target: Target, cause: Error): CliError {
   const { host, port } = target;
   const code = (cause as NodeJS.ErrnoException).code ?? '';
   const reasons: Readonly<Record<string, string>> = {
-    ENOTFOUND: `the name ${host} is not known here: give the master's IP address, or put the name into DNS or /etc/hosts`,
-    EAI_AGAIN: `no name server answers for ${host}: give the master's IP address`,
-    ECONNREFUSED: `nothing is listening on port ${port} of ${host}: check the address, and on that machine that the master runs`,
-    ETIMEDOUT: `no answer from port ${port} of ${host}: is the host up, and does its firewall allow this machine?`,
-    EHOSTUNREACH: `${host} is unreachable from here: check address and network`,
-    ENETUNREACH: `there is no route from here to ${host}: check address and network`,
-    EPROTO: `port ${port} of ${host} does not speak TLS as a master's API does: check address and port`,
+    ENOTFOUND: `the name ${host} cannot be resolved: use the master's IP address, or add the name to DNS or /etc/hosts`,
+    EAI_AGAIN: `the DNS lookup of ${host} failed temporarily: try again, or use the master's IP address`,
+    ECONNREFUSED: `nothing is listening on port ${port} of ${host}: check the address, and that the master is running there`,
+    ETIMEDOUT: `port ${port} of ${host} did not respond: check that the host is up and that its firewall allows this machine`,
+    EHOSTUNREACH: `${host} is unreachable from here: check the address and the network`,
+    ENETUNREACH: `there is no route from here to ${host}: check the address and the network`,
+    EPROTO: `the TLS handshake with port ${port} of ${host} failed: check that this is the address and port of a master's API`,
   };
   return new CliError(reasons[code] ?? `${nameOf(target)}: ${cause.message}`, { cause: undefined });
 }

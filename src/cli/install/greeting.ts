@@ -23,7 +23,7 @@ export async function checkReachable(
     if (closed.length === 0) return answer;
     const list = closed.map(([port, problem]) => `${port} (${problem})`).join(', ');
     throw new CliError(
-      `the master at ${from} does not reach this machine at ${address}, port ${list}: open TCP ${closed.map(([port]) => port).join(', ')} for all machines of the cluster, or give another --address`,
+      `the master at ${from} cannot reach this machine at ${address}, port ${list}: open TCP ${closed.map(([port]) => port).join(', ')} for all machines of the cluster, or use another --address`,
     );
   } finally {
     const closed = servers.map((server) => new Promise((resolve) => server.close(resolve)));

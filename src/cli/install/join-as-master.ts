@@ -128,6 +128,6 @@ async function waitForVote(config: MasterConfig, services: Services): Promise<nu
     },
     voteTimeoutMs,
     async (reason) =>
-      `${config.name} does not vote after ${voteTimeoutMs / 1000} s: ${reason}. It keeps trying: see "trimast member list". ${await services.lastWords('master')}`,
+      `${config.name} is not a voter after ${voteTimeoutMs / 1000} s: ${reason}. It keeps trying: see "trimast member list". ${await services.lastWords('master')}`,
   );
 }

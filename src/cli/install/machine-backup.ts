@@ -75,7 +75,7 @@ export function serviceDirectoryProblem(paths: MachinePaths, backup: BackupConfi
   const to = `${backup?.to}/`;
   const [, directory] = /^(\/(?:tmp|var\/tmp|usr|boot|efi|etc))\//.exec(to) ?? [];
   if (directory === undefined || to.startsWith(`${paths.configDir}/`)) return undefined;
-  return `the master's service cannot keep backups in ${directory}: give another --backup-to`;
+  return `the master's systemd service cannot store backups under ${directory}: choose another location with --backup-to`;
 }
 
 async function checkBucket(to: string, settings: S3Settings): Promise<void> {

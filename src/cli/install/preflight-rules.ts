@@ -22,8 +22,8 @@ export interface Roles {
 /** Checks the platform and root privileges, for every command that changes the host. */
 export function rightsProblem({ platform, isRoot }: Pick<MachineFacts, 'platform' | 'isRoot'>, command: string) {
   if (platform !== 'linux')
-    return `this is ${platform}: machines of a cluster run Linux; to try Trimast here, create a local cluster with "trimast up"`;
-  return isRoot ? undefined : `only root may set up a machine: sudo trimast ${command}`;
+    return `this host runs ${platform}, but the machines of a cluster must run Linux; to try Trimast here, create a local cluster with "trimast up"`;
+  return isRoot ? undefined : `only root may set up a machine: run "sudo trimast ${command}"`;
 }
 
 /** `launcher` is the path that systemd will start. */
@@ -37,9 +37,9 @@ export function launcherProblem(launcher: string): string | undefined {
 
 export function presentProblem({ isMaster, isWorker }: Pick<MachineFacts, 'isMaster' | 'isWorker'>, roles: Roles) {
   if (isMaster && roles.master)
-    return 'this machine is a master already: see "trimast status". After a restore or recovery elsewhere, run "trimast reset --master-only" first; "trimast leave" and "trimast reset" free it for another cluster';
+    return 'this machine is a master already: see "trimast status". If its cluster was restored or recovered on another machine, run "trimast reset --master-only" first. To use this machine in another cluster, run "trimast leave" and "trimast reset"';
   if (isWorker && roles.worker)
-    return 'this machine is a worker already; "trimast leave" and "trimast reset" free it for another cluster';
+    return 'this machine is a worker already. To use it in another cluster, run "trimast leave" and "trimast reset"';
   return undefined;
 }
 
@@ -48,10 +48,9 @@ export function machineProblem(facts: MachineFacts, roles: Roles, name: string, 
   const wrongName = nameProblem(name);
   if (wrongName !== undefined) return wrongName;
   const own = facts.addresses.map((one) => one.address);
-  if (address === undefined)
-    return 'this machine has no address but loopback or link-local ones: connect it to a network';
+  if (address === undefined) return 'this machine has only loopback or link-local addresses: connect it to a network';
   if (!own.includes(address))
-    return `${address} is not an address of this machine, which has ${own.join(', ') || 'none'}: give one of these with --address`;
+    return `${address} is not an address of this machine, which has ${own.join(', ') || 'none'}: use --address with one of its own addresses`;
   const needed = (roles.master ? neededBytes.master : 0) + (roles.worker ? neededBytes.worker : 0);
   if (facts.freeBytes < needed)
     return `${facts.stateDir} has ${inGib(facts.freeBytes)} GiB free, and at least ${inGib(needed)} are needed: free some space, or mount a larger disk there`;
@@ -62,7 +61,7 @@ function toolsProblem({ missing }: Pick<MachineFacts, 'missing'>): string | unde
   const programs = Object.keys(missing);
   if (programs.length === 0) return undefined;
   const packages = [...new Set(Object.values(missing))].join(' ');
-  return `a worker needs ${programs.join(', ')}: apt-get install --no-install-recommends ${packages}`;
+  return `a worker needs ${programs.join(', ')}. On Debian or Ubuntu, run: apt-get install --no-install-recommends ${packages}`;
 }
 
 /**
@@ -147,7 +146,7 @@ export function networkProblem(request: NetworkRequest, occupied: readonly strin
   if (virtualAddress !== undefined && isIP(virtualAddress) === 0)
     return `--virtual-address "${virtualAddress}" is not an IP address`;
   if (virtualAddress === address)
-    return `--virtual-address ${virtualAddress} is this machine's own: choose a free one in the same subnet, because the virtual address moves to whichever master leads`;
+    return `--virtual-address ${virtualAddress} is this machine's own address: choose a free one in the same subnet, because the virtual address moves to whichever master is the leader`;
   const noName = names.find((name) => isIP(name) === 0 && !domainName.test(name));
   return noName === undefined ? undefined : `--san "${noName}" is neither a host name nor an IP address`;
 }

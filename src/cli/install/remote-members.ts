@@ -19,7 +19,7 @@ export async function addRemote(cluster: Elsewhere, name: string | undefined): P
   const taken = members.find(({ record }) => record?.name === name);
   if (taken)
     throw new CliError(
-      `"${name}" is taken by member ${taken.record!.id}: choose another name, or see "trimast member replace --help"`,
+      `the name "${name}" is taken by member ${taken.record!.id}: choose another name, or see "trimast member replace --help"`,
       { exitCode: 2 },
     );
   say('Run this on the new machine, as root. It votes as soon as it has caught up:');

@@ -120,7 +120,9 @@ function plainServices(paths: MachinePaths, foreground: boolean): Services {
         const child = spawn(process.execPath, args, { cwd: '/', detached: true, stdio: ['ignore', log, log] });
         await new Promise<void>((resolve, reject) => {
           child.once('spawn', resolve);
-          child.once('error', (cause) => reject(new CliError(`start trimast run: ${cause.message}`, { cause })));
+          child.once('error', (cause) =>
+            reject(new CliError(`cannot start "trimast run": ${cause.message}`, { cause })),
+          );
         });
         child.unref();
         // The supervisor writes this PID file too. Writing it here prevents a second supervisor from starting in the

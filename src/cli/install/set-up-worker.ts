@@ -48,7 +48,7 @@ export async function setUpWorker(
   await waitFor(
     async () => (await acceptsConnections(paths.containerdSocket)) || undefined,
     containerdTimeoutMs,
-    async () => `containerd does not listen at ${paths.containerdSocket}. ${await services.lastWords('containerd')}`,
+    async () => `containerd is not listening at ${paths.containerdSocket}. ${await services.lastWords('containerd')}`,
   );
   const { importImage } = await import('../../node-agent/images/index.ts');
   await Promise.all(archives.map((archive) => importImage(paths.containerdSocket, archive)));

@@ -22,7 +22,7 @@ export async function updateAgentUnit(configFile: string, logger: Pick<Logger, '
   } catch (error) {
     logger.warn(
       { reason: describeError(error) },
-      `volumes may lose writes at a shutdown. Add "After=${storageUnits.join(' ')}" to ${file}, and run "systemctl daemon-reload"`,
+      `the agent's systemd unit could not be updated, so volumes may lose writes when the host shuts down. Add "After=${storageUnits.join(' ')}" to ${file}, and run "systemctl daemon-reload"`,
     );
   }
 }

@@ -14,7 +14,9 @@ export function clusterExists(paths: ClusterPaths): boolean {
 /** @throws CliError when the directory has no cluster, or its file is damaged, moved or of another version. */
 export function loadCluster(paths: ClusterPaths): Cluster {
   if (!clusterExists(paths)) {
-    throw new CliError(`no cluster in ${paths.dir}: create one with "trimast up", or name its directory with --dir`);
+    throw new CliError(
+      `there is no cluster in ${paths.dir}: create one with "trimast up", or select another directory with --dir`,
+    );
   }
   let cluster: Cluster;
   try {
@@ -23,7 +25,9 @@ export function loadCluster(paths: ClusterPaths): Cluster {
     throw new CliError(`cannot read ${paths.clusterFile}; if it is damaged, restore it from a copy`, { cause });
   }
   if (cluster.version !== 1) {
-    throw new CliError(`${paths.clusterFile} has version ${cluster.version}; this trimast knows version 1`);
+    throw new CliError(
+      `${paths.clusterFile} has format version ${cluster.version}, but this version of trimast supports only format version 1`,
+    );
   }
   const id = paths.hash.slice(0, 6);
   if (cluster.id !== id) {

@@ -14,7 +14,8 @@ export interface Grown {
 export function withNewMaster(cluster: Cluster, name?: string): Grown {
   const masters = membersOfKind(cluster, 'master');
   // The limit may be exceeded by one, because a replacement is added before the old master is removed.
-  if (masters.length > limits.masters) throw new RangeError(`a cluster has at most ${limits.masters} masters`);
+  if (masters.length > limits.masters)
+    throw new RangeError(`a local cluster can have at most ${limits.masters} masters`);
   const memberId = Math.max(cluster.lastMemberId ?? 0, ...masters.map((master) => master.memberId!)) + 1;
   const chosen = name ?? `master-${memberId}`;
   if (!/^[a-z0-9]([a-z0-9-]{0,40}[a-z0-9])?$/.test(chosen))

@@ -22,7 +22,7 @@ export async function withLock<T>(lockFile: string, action: () => Promise<T>): P
     }
     if (performance.now() > deadlineMs) {
       throw new CliError(
-        `another trimast command (process ${holder.pid}) is changing this cluster; gave up after waiting for two minutes`,
+        `waited two minutes, but another trimast command (process ${holder.pid}) is changing this cluster; try again when it has finished`,
       );
     }
     await new Promise((resolve) => setTimeout(resolve, pollMs));

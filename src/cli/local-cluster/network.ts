@@ -103,6 +103,6 @@ async function removeLink(name: string): Promise<void> {
   if (!existsSync(`/sys/class/net/${name}`)) return;
   const result = await tryRun('ip', ['link', 'delete', name]);
   if (result.exitCode !== 0 && existsSync(`/sys/class/net/${name}`)) {
-    throw new Error(`remove interface ${name}: ${result.stderr.trim()}`);
+    throw new Error(`cannot remove interface ${name}: ${result.stderr.trim()}`);
   }
 }

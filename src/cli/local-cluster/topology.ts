@@ -160,14 +160,18 @@ export function planCluster(request: TopologyRequest): Cluster {
   const bridge = `tm${id}`;
   if (request.ipFamily === 'ipv6') {
     if (request.runtime === 'hollow')
-      throw new RangeError('--ip-family ipv6: needs root and containerd: hollow nodes have no network of their own');
+      throw new RangeError(
+        '--ip-family ipv6 needs root and containerd, because hollow nodes have no network of their own',
+      );
     const members = planNamespaces(request, id, bridge, six.hostCidr);
     const virtual = virtualAddressIn(six.hostCidr, request);
     return { ...common, network: { ...network, ...six, bridge, ...virtual }, members };
   }
   const seed = Number.parseInt(request.hash.slice(10, 14), 16);
   if (request.runtime === 'hollow' && request.virtualAddress !== undefined)
-    throw new RangeError('--virtual-address: needs root and containerd: the masters have no network of their own');
+    throw new RangeError(
+      '--virtual-address needs root and containerd, because the masters otherwise have no network of their own',
+    );
   if (request.runtime === 'hollow') return { ...common, network, members: planLoopback(request, seed) };
   const host = formatCidr(freeRange(hostRanges, 24, seed, [...occupied, parseCidr(serviceCidr)]));
   return {
@@ -280,7 +284,7 @@ function freeRange(
     const candidate = { base, prefixLength };
     if (!occupied.some((other) => overlap(candidate, other))) return candidate;
   }
-  throw new RangeError(`no free /${prefixLength} is left in ${formatCidr(ranges.start)}`);
+  throw new RangeError(`no free /${prefixLength} range is left in ${formatCidr(ranges.start)}`);
 }
 
 function checkCount(name: string, value: number, low: number, high: number): void {

@@ -33,7 +33,7 @@ export function checkLogOptions(mode: keyof typeof modes, options: LogsOptions):
 /** Builds the query of the `log` subresource, without the container. @throws CliError */
 export function logQuery(options: LogsOptions): URLSearchParams {
   const { since, sinceTime, tail = -1, limitBytes } = options;
-  if (since !== undefined && sinceTime !== undefined) throw usageError('give either --since or --since-time, not both');
+  if (since !== undefined && sinceTime !== undefined) throw usageError('use either --since or --since-time, not both');
   const query = new URLSearchParams();
   for (const flag of ['follow', 'previous', 'timestamps'] as const) if (options[flag]) query.set(flag, 'true');
   if (tail >= 0) query.set('tailLines', String(tail));

@@ -27,7 +27,7 @@ export function addLoopCommands(program: Command): void {
     .option('--root-ca-file <file>', 'API server CA to publish in every namespace, PEM (default: from the kubeconfig)')
     .option(
       '--service-account-private-key-file <file>',
-      'key that signs the tokens of ServiceAccount Secrets; without it they stay empty',
+      'key that signs the tokens in ServiceAccount Secrets; without it, those Secrets get no token',
     )
     .option(
       '--cluster-signing-cert-file <file>',

@@ -120,7 +120,7 @@ export class LoopClients {
   async #sendRetrying<T>(method: string, send: () => Promise<T>): Promise<T> {
     for (let failures = 0; ; failures++) {
       if (method !== 'GET' && (this.#isClosed || !this.#options.mayWrite()))
-        throw new ApiError('Conflict', 'not sent: this process is no longer the leader');
+        throw new ApiError('Conflict', 'the write was not sent, because this process is no longer the leader');
       try {
         return await send();
       } catch (error) {

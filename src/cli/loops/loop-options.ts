@@ -41,7 +41,11 @@ export function addLoopOptions(command: Command, lease: string, port: number): C
     )
     .option('--leader-elect-resource-name <name>', 'name of the Lease for leader election', lease)
     .option('--leader-elect-resource-namespace <name>', 'namespace of the Lease', 'kube-system');
-  time('--leader-elect-lease-duration', 'how long other replicas wait before they take over', leaseDurationMs);
+  time(
+    '--leader-elect-lease-duration',
+    'how long after the last renewal of the Lease another replica may take over',
+    leaseDurationMs,
+  );
   time(
     '--leader-elect-renew-deadline',
     'how long the leader keeps working without renewing the Lease',
@@ -82,6 +86,6 @@ export function wholeNumber(text: string): number {
 
 function portNumber(text: string): number {
   const value = wholeNumber(text);
-  if (value > maxPort) throw new InvalidArgumentError('expected a port.');
+  if (value > maxPort) throw new InvalidArgumentError('expected a port from 0 to 65535.');
   return value;
 }

@@ -13,7 +13,7 @@ export function destinationOf(name: string, host: string, namespace: string): De
   const [first = ''] = path.split('/');
   if (path.includes('@') || !isValidReference(full) || (path.includes('/') && /[.:]/.test(first)))
     throw new CliError(
-      `"${name}" is not a valid image name for this cluster's registry: give it a name such as ${namespace}/app:1, where ${namespace} is the Kubernetes namespace`,
+      `"${name}" is not a valid image name for this cluster's registry: use a name such as ${namespace}/app:1, where ${namespace} is the Kubernetes namespace`,
       { exitCode: 2 },
     );
   const normal = normalizeReference(full).slice(host.length + 1);

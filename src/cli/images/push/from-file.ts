@@ -24,7 +24,7 @@ async function openArchive(path: string): Promise<ImageSource> {
 
 async function openLayout(path: string): Promise<ImageSource> {
   const text = await readFile(join(path, 'index.json'), 'utf8').catch((cause: unknown) => {
-    throw new CliError(`"${path}" is not an image: a directory in the OCI layout must have an index.json`, { cause });
+    throw new CliError(`cannot read index.json in "${path}"; an image directory must be in the OCI layout`, { cause });
   });
   const { manifests = [] } = JSON.parse(text) as { manifests?: Descriptor[] };
   const fileOf = (digest: string) => join(path, 'blobs', ...digest.split(':'));

@@ -46,7 +46,7 @@ export async function pushImage(
     const push = turns.run(async () => {
       if (!(await source.has(blob.digest)))
         throw new CliError(
-          `blob ${blob.digest} of this image is missing: some programs remove layers once they are unpacked. Take the image from a file or another node`,
+          `blob ${blob.digest} of this image is missing: some container runtimes delete layers after unpacking them. Push the image from a complete archive or from another node`,
         );
       const { digest, size } = blob;
       const read = (offset: number) => source.read(digest, offset);
@@ -62,7 +62,8 @@ export async function pushImage(
    * manifest replaces the index. If several but not all are, a new index lists those.
    */
   const pushManifest = async (manifest: Descriptor, reference: string | undefined): Promise<Descriptor> => {
-    if (manifest.size > maxManifestBytes) throw new CliError(`${manifest.digest} is too large for a manifest`);
+    if (manifest.size > maxManifestBytes)
+      throw new CliError(`manifest ${manifest.digest} exceeds the registry's size limit for manifests`);
     const content = await buffer(source.read(manifest.digest, 0));
     const { manifests, config, layers = [], mediaType } = JSON.parse(content.toString()) as Manifest;
     const type = mediaType ?? manifest.mediaType;
@@ -74,7 +75,7 @@ export async function pushImage(
     const here: Descriptor[] = [];
     for (const one of manifests) if (await source.has(one.digest)) here.push(one);
     const [first] = here;
-    if (!first) throw new CliError(`the source has none of the platform images of ${manifest.digest}`);
+    if (!first) throw new CliError(`the source has none of the platform images that index ${manifest.digest} lists`);
     if (here.length === 1 && manifests.length > 1) return pushManifest(first, reference);
     for (const one of here) await pushManifest(one, undefined);
     if (here.length === manifests.length) {

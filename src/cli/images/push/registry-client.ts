@@ -161,7 +161,8 @@ export class RegistryClient {
     });
     const { statusCode = 0 } = answer;
     if (expected.includes(statusCode)) return answer;
-    const message = messageIn(text.toString()) ?? `the registry answered ${statusCode} to ${method} ${path}`;
+    const message =
+      messageIn(text.toString()) ?? `the registry responded to ${method} ${path} with status ${statusCode}`;
     if (path.includes('/blobs/uploads/') && (statusCode === 404 || statusCode === 416))
       throw new LostUploadError(message);
     if (statusCode === 429 || (statusCode >= 500 && statusCode !== 507)) throw new TransientError(message);

@@ -40,8 +40,8 @@ export async function ensureMember(
   if (running && running.state !== 'ending') return { member, identity: running, started: false };
   if (running && !(await waitForExit(running, endTimeoutMs)))
     throw new CliError(
-      `start ${member.name}: process ${running.pid} was killed, but has not exited after ${endTimeoutMs} ms: ` +
-        'it probably waits for disk I/O, and holds its files until that completes',
+      `cannot start ${member.name}: process ${running.pid} was killed, but has not exited after ${endTimeoutMs} ms:` +
+        'it is probably waiting for disk I/O, and holds its files until that completes',
     );
   const unrecorded = findUnrecorded(member, paths);
   if (unrecorded) {
@@ -49,12 +49,12 @@ export async function ensureMember(
     return { member, identity: unrecorded, started: false };
   }
   if (member.namespace && !namespaceExists(member.namespace)) {
-    throw new CliError(`start ${member.name}: its network is missing; run "trimast up"`);
+    throw new CliError(`cannot start ${member.name}: its network is missing; run "trimast up"`);
   }
   if (member.kind === 'containerd') await removeDeadSockets(findLeftovers(paths, member.worker!));
   writeConfig(cluster, member, paths);
   for (const problem of closeClusterFolders(paths))
-    process.stderr.write(`trimast: files remain open to other users: ${problem}\n`);
+    process.stderr.write(`trimast: some of the cluster's files may remain accessible to other users: ${problem}\n`);
   return { member, identity: await launch(member, paths, environment), started: true };
 }
 

@@ -82,7 +82,7 @@ export async function launch(
     });
     child.unref();
     const identity = inspectProcess(child.pid!);
-    if (!identity) throw new Error(`start ${member.name}: it exited at once`);
+    if (!identity) throw new Error(`cannot start ${member.name}: its process exited at once`);
     writePidFile(paths.runDir, member.name, identity);
     return identity;
   } finally {

@@ -22,7 +22,7 @@ export async function stopMember(
   // A paused process handles SIGTERM only after it is resumed.
   if (signal === 'SIGTERM') signalProcess(identity, 'SIGCONT');
   if (!(await waitForExit(identity, timeoutMs))) {
-    const advice = signal === 'SIGTERM' ? `; try "trimast kill ${member.name}"` : '; see its state with ps';
+    const advice = signal === 'SIGTERM' ? `; try "trimast kill ${member.name}"` : '; check its state with "ps"';
     throw new CliError(
       `${member.name} (process ${identity.pid}) has not exited ${timeoutMs} ms after ${signal}${advice}`,
     );

@@ -83,8 +83,8 @@ export async function waitForMasters(
       () => {
         const silent = masters.find((name) => !answered.includes(name));
         const cause = silent
-          ? `it does not answer after ${timeoutMs} ms; ${leader ? `${leader.name} leads` : 'no master leads'}`
-          : `no master leads after ${timeoutMs} ms, though all of them answer`;
+          ? `it still does not respond after ${timeoutMs} ms; ${leader ? `${leader.name} leads` : 'no master leads'}`
+          : `no master has become the leader within ${timeoutMs} ms, although all masters respond`;
         return memberFailure(paths, silent ?? masters[0]!, cause);
       },
     );
@@ -140,7 +140,7 @@ export async function waitForNodes(
         }
         const [node, reason] = [...waiting][0]!;
         const agent = membersOfKind(cluster, 'agent').find((candidate) => nodeNames(candidate).includes(node))!;
-        const cause = `node ${node} is not Ready after ${timeoutMs} ms (${reason}); ${waiting.size} of ${expected.length} are not`;
+        const cause = `node ${node} is not Ready after ${timeoutMs} ms (${reason}); ${waiting.size} of ${expected.length} nodes are not Ready`;
         return memberFailure(paths, agent.name, cause);
       },
       () => waiting.size,
