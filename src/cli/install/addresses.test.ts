@@ -23,17 +23,17 @@ test('omits loopback and link-local addresses', () => {
 });
 
 test.each([
-  ['of the only way out', [{ dev: 'eth0' }], '10.0.0.11'],
+  ['of the only default route', [{ dev: 'eth0' }], '10.0.0.11'],
   ['that the route names', [{ dev: 'eth0', prefsrc: '10.0.0.10' }], '10.0.0.10'],
   [
-    'of the best of two',
+    'of the route with the lower metric',
     [
       { dev: 'eth1', metric: 600 },
       { dev: 'eth0', metric: 100 },
     ],
     '10.0.0.11',
   ],
-  ['of none', [], undefined],
+  ['of no interface if there is no default route', [], undefined],
 ])('picks the address %s', (_, routes, expected) => {
   expect(addressOfRoute(JSON.stringify(routes), own, isIPv4)).toBe(expected);
 });

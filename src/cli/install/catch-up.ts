@@ -50,7 +50,7 @@ export async function catchUp(
   } catch (error) {
     logger.warn(
       { reason: describeError(error) },
-      `this node cannot get images from other nodes. Set config_path = "${folder}" in ${section} of ${paths.containerdConfig}, and` +
+      `this node cannot get images from other nodes. Set config_path = "${folder}" in ${section} of ${paths.containerdConfig}, and ` +
         `"registriesDir": "${paths.registriesDir}" in "runtime" of ${configFile}; then restart containerd and the agent (with systemd: trimast-containerd and trimast-agent)`,
     );
     return false;

@@ -84,9 +84,7 @@ test('reports a peer that is not a master, a closed port and an incomplete token
   const silent = createPlainServer((socket) => socket.resume().end('hello\n'));
   const port = await freePort('127.0.0.1');
   await new Promise<void>((resolve) => silent.listen(port, '127.0.0.1', resolve));
-  await expect(contactMaster({ host: '127.0.0.1', port }, tokenOf(ours))).rejects.toThrow(
-    /does not speak TLS|127\.0\.0\.1/,
-  );
+  await expect(contactMaster({ host: '127.0.0.1', port }, tokenOf(ours))).rejects.toThrow(/TLS handshake|127\.0\.0\.1/);
   await new Promise((resolve) => silent.close(resolve));
   await expect(contactMaster({ host: '127.0.0.1', port }, tokenOf(ours))).rejects.toThrow(
     /nothing is listening on port \d+/,
@@ -113,9 +111,9 @@ test('rejects invalid addresses', () => {
 });
 
 test.each([
-  ['ENOTFOUND', /name m1 is not known here.*IP address/],
-  ['EAI_AGAIN', /no name server/],
-  ['ETIMEDOUT', /no answer from port 6443 of m1.*firewall/],
+  ['ENOTFOUND', /name m1 cannot be resolved.*IP address/],
+  ['EAI_AGAIN', /DNS lookup of m1 failed/],
+  ['ETIMEDOUT', /port 6443 of m1 did not respond.*firewall/],
   ['EHOSTUNREACH', /is unreachable/],
   ['ENETUNREACH', /no route/],
 ])('explains the connection error %s', (code, expected) => {

@@ -14,7 +14,7 @@ export function otherClusterProblem({ tls }: Pick<AgentConfig, 'tls'>, authoriti
   const trusted = parseCertificates(authorities);
   if (chain.some((certificate) => trusted.some(({ publicKey }) => certificate.verify(publicKey)))) return undefined;
   return (
-    "this machine's node certificate was not issued by a CA of the cluster being joined. If the node belongs to that cluster and the CA was replaced, run" +
+    "this machine's node certificate was not issued by a CA of the cluster being joined. If the node belongs to that cluster and the CA was replaced, run " +
     '"trimast certs enrol MASTER --token TOKEN" first; otherwise run "trimast leave" and "trimast reset"'
   );
 }

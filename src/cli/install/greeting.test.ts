@@ -25,6 +25,6 @@ test('names the closed ports and the master that probed them', async () => {
   const port = await freePort();
   const contact = contactThat(async () => ({ from: '10.0.0.11', problems: { [port]: 'no answer' } }));
   await expect(checkReachable(contact, ownHost, [port])).rejects.toThrow(
-    new RegExp(`master at 10\\.0\\.0\\.11 does not reach.*port ${port} \\(no answer\\): open TCP ${port}`),
+    new RegExp(`master at 10\\.0\\.0\\.11 cannot reach.*port ${port} \\(no answer\\): open TCP ${port}`),
   );
 });

@@ -51,8 +51,12 @@ const net = (change: Partial<NetworkRequest>, occupied = good.occupied) =>
 
 describe('setup problems are reported in one line', () => {
   test.each<[string, string | undefined, RegExp]>([
-    ['no root', rightsProblem({ platform: 'linux', isRoot: false }, 'init'), /sudo trimast init/],
-    ['no Linux', rightsProblem({ platform: 'darwin', isRoot: true }, 'init'), /run Linux.*trimast up/],
+    ['a user other than root', rightsProblem({ platform: 'linux', isRoot: false }, 'init'), /sudo trimast init/],
+    [
+      'a platform other than Linux',
+      rightsProblem({ platform: 'darwin', isRoot: true }, 'init'),
+      /run Linux.*trimast up/,
+    ],
     [
       'init on a master',
       presentProblem({ isMaster: true, isWorker: false }, master),
@@ -72,25 +76,29 @@ describe('setup problems are reported in one line', () => {
     ['no network', machineProblem({ ...good, addresses: [] }, master, 'm1', undefined), /connect it to a network/],
     ['a name with capitals', machine({}, worker, 'Worker_3'), /"Worker_3".*lower-case.*--name/],
     ['a full disk', machine({ freeBytes: gib }), /1\.0 GiB free.*2\.0 are needed: free some space/],
-    ['a disk for one of two roles', machine({ freeBytes: 5 * gib }, both), /at least 6\.0 are needed/],
+    ['too little disk space for both roles', machine({ freeBytes: 5 * gib }, both), /at least 6\.0 are needed/],
     [
       'a missing tool',
       machine({ missing: { runc: 'runc', nft: 'nftables' } }, worker),
       /apt-get install .*runc nftables/,
     ],
     ['ports in use', portsProblem('10.0.0.11', [2379, 6443]), /ports 2379, 6443 of 10\.0\.0\.11 are in use.*ss -ltnp/],
-    ['a range that is none', net({ podCidr: '10.128.0.0' }), /--pod-cidr.*not a CIDR range such as/],
+    ['an invalid range', net({ podCidr: '10.128.0.0' }), /--pod-cidr.*not a CIDR range such as/],
     ['ranges that overlap', net({ serviceCidr: '10.128.4.0/24' }), /--service-cidr.*overlaps/],
-    ['the range of the machine', net({ podCidr: '10.0.0.0/16' }), /--pod-cidr.*holds the address/],
+    ["a range that contains the machine's address", net({ podCidr: '10.0.0.0/16' }), /--pod-cidr.*holds the address/],
     [
       'a range that is in use',
       net({ podCidr: '172.17.0.0/16' }, ['172.17.0.0/16']),
       /overlaps 172\.17\.0\.0\/16.*choose another/,
     ],
-    ['a domain that is none', net({ clusterDomain: 'Cluster local' }), /--cluster-domain/],
-    ['a virtual address that is none', net({ virtualAddress: 'auto' }), /--virtual-address "auto" is not an IP/],
-    ['the own address as the virtual one', net({ virtualAddress: '10.0.0.11' }), /this machine's own.*free one/],
-    ['a name for certificates that is none', net({ names: ['api.example', 'a b'] }), /--san "a b"/],
+    ['an invalid domain', net({ clusterDomain: 'Cluster local' }), /--cluster-domain/],
+    ['an invalid virtual address', net({ virtualAddress: 'auto' }), /--virtual-address "auto" is not an IP/],
+    [
+      "the machine's own address as the virtual address",
+      net({ virtualAddress: '10.0.0.11' }),
+      /this machine's own.*free one/,
+    ],
+    ['an invalid name for certificates', net({ names: ['api.example', 'a b'] }), /--san "a b"/],
   ])('%s', (_, problem, expected) => {
     expect(problem).toMatch(expected);
     expect(problem).not.toContain('\n');

@@ -143,7 +143,7 @@ function refuseChanges(cluster: Cluster, paths: ClusterPaths, request: ClusterRe
   const asked = ipFamilyOf(request);
   if (asked !== undefined && asked !== family)
     throw new CliError(
-      `--ip-family ${asked}: the cluster in ${paths.dir} was created with --ip-family ${family}.` +
+      `--ip-family ${asked}: the cluster in ${paths.dir} was created with --ip-family ${family}. ` +
         'Create another cluster with --dir, or start over after "trimast down --purge".',
       { exitCode: 2 },
     );
@@ -151,7 +151,7 @@ function refuseChanges(cluster: Cluster, paths: ClusterPaths, request: ClusterRe
   for (const key of ['workers', 'hollow'] as const) {
     if (request[key] === undefined || request[key] === now[key]) continue;
     throw new CliError(
-      `--${key} ${request[key]}: the cluster in ${paths.dir} was created with --${key} ${now[key]}.` +
+      `--${key} ${request[key]}: the cluster in ${paths.dir} was created with --${key} ${now[key]}. ` +
         'Create another cluster with --dir, or start over after "trimast down --purge".',
       { exitCode: 2 },
     );

@@ -19,7 +19,7 @@ export function openCluster(options: DirOption): { cluster: Cluster; paths: Clus
   const reached = reachCluster(options);
   if (reached.kind === 'folder') return { cluster: reached.cluster, paths: reached.paths };
   throw new CliError(
-    `this command is for clusters that "trimast up" created, but ${reached.description} is installed on hosts. On a host with systemd, manage the service` +
+    `this command is for clusters that "trimast up" created, but ${reached.description} is installed on hosts. On a host with systemd, manage the service ` +
       'trimast-master or trimast-agent with "systemctl start|stop|restart|kill" and "journalctl -u"',
     { exitCode: 2 },
   );

@@ -161,7 +161,7 @@ describe('IPv6 only', () => {
   });
 
   it('is rejected for hollow nodes, which have no network namespace', () => {
-    expect(() => plan({ ipFamily: 'ipv6', runtime: 'hollow' })).toThrow('--ip-family ipv6: needs root and containerd');
+    expect(() => plan({ ipFamily: 'ipv6', runtime: 'hollow' })).toThrow('--ip-family ipv6 needs root and containerd');
   });
 });
 

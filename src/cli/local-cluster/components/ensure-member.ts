@@ -40,7 +40,7 @@ export async function ensureMember(
   if (running && running.state !== 'ending') return { member, identity: running, started: false };
   if (running && !(await waitForExit(running, endTimeoutMs)))
     throw new CliError(
-      `cannot start ${member.name}: process ${running.pid} was killed, but has not exited after ${endTimeoutMs} ms:` +
+      `cannot start ${member.name}: process ${running.pid} was killed, but has not exited after ${endTimeoutMs} ms: ` +
         'it is probably waiting for disk I/O, and holds its files until that completes',
     );
   const unrecorded = findUnrecorded(member, paths);

@@ -31,7 +31,7 @@ export async function replaceBalancer(cluster: Cluster, member: Member, paths: C
     if (hasFailed || performance.now() > deadlineMs) {
       signalProcess(successor, 'SIGKILL');
       writePidFile(paths.runDir, member.name, old);
-      const reason = hasFailed ? 'has ended' : `has not taken over within ${timeoutMs} ms`;
+      const reason = hasFailed ? 'has exited' : `has not taken over within ${timeoutMs} ms`;
       throw memberFailure(paths, member.name, `its new process ${reason}; the old process keeps running`);
     }
     await setTimeout(pollMs);
