@@ -280,7 +280,7 @@ export class AssignmentSource {
     while (this.revision === 0 && !signal.aborted) await delay(this.#options.clock, pollMs, signal);
   }
 
-  /** Resolves once the pod cache has reached `revision`. */
+  /** Resolves once the pod cache has reached `revision`, or the signal aborts. */
   async podsReached(revision: number, signal: AbortSignal): Promise<void> {
     while (this.#pods.revision < revision && !signal.aborted) await delay(this.#options.clock, pollMs, signal);
   }

@@ -36,7 +36,10 @@ export interface Dispatcher {
   podsListed(): Promise<boolean>;
   /** Returns the nodes that other nodes cannot reach now, whether or not this master can. */
   cutOff(): ReadonlySet<string>;
-  /** Makes agents reconnect. The default reason is that they must receive new `bgp` and `encryption` options. */
+  /**
+   * Closes the agents' network streams, so that they reopen them. The default reason is that they must receive new
+   * `bgp` and `encryption` options.
+   */
   renewNetworkStreams(reason?: string): void;
   /** Ends every session. The agents move to another master. */
   close(): void;

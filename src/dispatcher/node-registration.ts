@@ -1,6 +1,6 @@
 /**
- * Updates a Node's labels, annotations and status from its agent's report. The spec of an existing Node is never
- * changed.
+ * Creates a Node, and updates its labels, annotations and status, from its agent's report. The spec of an existing Node
+ * is never changed.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, NodeStatus } from '../api/generated/types/core-v1.ts';

@@ -1,6 +1,6 @@
 /**
- * What a pod needs on its node: its Secrets, ConfigMaps, claims with their volumes, certificates, and RuntimeClass.
- * Pure.
+ * Lists what a pod needs on its node: its Secrets, ConfigMaps, claims with their volumes, certificates, and
+ * RuntimeClass. Pure.
  */
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import { claimNames } from '../api/meta/pod-claims.ts';

@@ -1,6 +1,6 @@
 /**
- * Handles the token requests that nodes make for their pods. The general token issuer decides which accounts a node may
- * request.
+ * Handles the token requests that nodes make for their pods. The general token issuer decides for which service
+ * accounts a node may get a token.
  */
 import type { UserInfo } from '../apiserver/types.ts';
 import type { IssueTokenRequest } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';

@@ -1,4 +1,4 @@
-/** Retries writes after transient failures until they succeed, fail permanently, or the signal aborts. */
+/** Retries API requests after transient failures until they succeed, fail permanently, or the signal aborts. */
 import { ApiError, isReason, type StatusReason } from '../api/status.ts';
 import { backoffMs, delay } from '../client/backoff.ts';
 import type { Clock } from '../lib/clock.ts';

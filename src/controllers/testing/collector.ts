@@ -1,4 +1,4 @@
-/** Runs the collector against the real API server, with lists and watches that a test can delay or break. */
+/** Runs the garbage collector against the real API server, with lists and watches that a test can delay or break. */
 import { expect, onTestFinished } from 'vitest';
 import { definitionOf, specOf } from '../../api/custom-resources/testing.ts';
 import type { Event } from '../../api/generated/types/core-v1.ts';

@@ -1,4 +1,4 @@
-/** Runs controllers on the fake client. */
+/** Runs controllers against the fake API client. */
 import { EventRecorder } from '../../client/events.ts';
 import { InformerSet } from '../../client/informer-set.ts';
 import { FakeApiClient } from '../../client/testing/fake-api-client.ts';

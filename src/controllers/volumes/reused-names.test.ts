@@ -40,7 +40,7 @@ async function run(controller: typeof volumeAttacherController): Promise<void> {
   await h.client.idle();
 }
 
-/** The cache keeps `old`, while the API server has `next`. Resolves with `next` as it is stored. */
+/** Leaves `old` in the cache while the API server has `next`. Resolves with `next` as it is stored. */
 async function replace(resource: GroupVersionResource, old: object, next: object): Promise<TypedObject> {
   seed(resource, old);
   await freezeCache(h, resource);

@@ -25,7 +25,7 @@ export function refusedForMs(pods: readonly Pod[], replicas: number, nowMs: numb
   return Math.max(0, lastMs + backoffMs(rounds - 1, baseMs, maxMs) - nowMs);
 }
 
-/** Whether the pod failed without ever having a container. */
+/** Whether the pod failed with a `status.reason` and without ever having a container. */
 function isRefused({ status }: Pod): boolean {
   return status?.phase === 'Failed' && status.reason !== undefined && !status.containerStatuses?.length;
 }

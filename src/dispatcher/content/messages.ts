@@ -1,4 +1,7 @@
-/** Converts the image reports and queries of nodes between gRPC messages and {@link ContentIndex}. */
+/**
+ * Converts the blob reports, image reports and blob queries of nodes from gRPC messages to calls on
+ * {@link ContentIndex} and `ImageIndex`.
+ */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { status } from '@grpc/grpc-js';
 import type {
@@ -31,7 +34,7 @@ export function takeReport(reporter: ContentReporter, report: ContentReport, log
   }
 }
 
-/** Skips entries with an overlong name or an invalid digest. */
+/** Adds the reported images to the index, skipping those with an overlong name or an invalid digest. */
 export function takeImages(images: Pick<ImageIndex, 'take'>, known: readonly KnownImage[], nowMs = Date.now()): void {
   for (const { name, digest, atMs, everyPod, secrets } of known) {
     if (name.length > maxNameLength || digest.length !== digestBytes) continue;

@@ -45,7 +45,10 @@ export function slimNetworkNode({ metadata, spec, status }: Node): Node {
   };
 }
 
-/** Keeps named ports, which Services and policies may refer to, and hostPorts, which node load balancers avoid. */
+/**
+ * Reduces a pod that has an address. Of its ports it keeps the named ones, which Services and policies may refer to,
+ * and hostPorts, which node load balancers avoid.
+ */
 export function slimNetworkPod({ metadata, spec, status }: Pod): Pod {
   const { nodeName, hostNetwork, hostname, subdomain } = spec ?? {};
   const initSidecars = (spec?.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');

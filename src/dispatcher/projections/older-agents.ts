@@ -6,9 +6,9 @@ import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { projectsCertificates } from '../../api/meta/pod-projections.ts';
 
 /**
- * Returns the pod with the source removed from each volume that projects certificates. An older agent then keeps the
- * pod Pending with a FailedMount event, and still confirms its deletion. A pod that has already started is unchanged,
- * so that an upgrade does not disturb it.
+ * Returns the pod with each volume that projects certificates reduced to its name. An older agent then keeps the pod
+ * Pending with a FailedMount event, and still confirms its deletion. A pod that has already started is unchanged, so
+ * that an upgrade does not disturb it.
  */
 export function forOlderAgent(pod: Pod): Pod {
   const { spec } = pod;

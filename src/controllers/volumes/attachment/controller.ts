@@ -54,7 +54,10 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
     loop.objects.byIndex('driver', object.metadata!.name!),
   );
   attachments.addIndexer('node', ({ spec }) => [spec.nodeName]);
-  /** Nodes that this leader saw deleted while they were lost. An entry only skips a wait. */
+  /**
+   * Nodes that this leader saw deleted while they were unreachable or out of service. Their volumes are detached
+   * without the usual wait, so losing an entry only delays a detach.
+   */
   const deletedLost = new Set<string>();
   const nodes = loop.watches<Node>(resources.nodes, (change) => {
     const { object, old, isGone } = change;

@@ -72,7 +72,7 @@ function detachWaitMs(volume: PersistentVolume, { spec }: VolumeAttachment, worl
     // A ready node releases the volume itself, so the timeout runs only for an unready node.
     return isReady ? forceAfterMs : leftMs;
   }
-  // A node reports a volume in use before mounting it, so this one is not mounted.
+  // The node does not list the volume as in use. It would do so before mounting, so the volume is not mounted.
   return 0;
 }
 

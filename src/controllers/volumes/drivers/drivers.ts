@@ -129,7 +129,7 @@ export class Drivers {
     throw failure;
   }
 
-  /** Returns the driver's capabilities, or undefined if it has no controller service on its nodes. */
+  /** Returns the driver's capabilities, or undefined if its node plugin offers no controller service. */
   abilities(driver: string): Promise<Abilities | undefined> {
     return this.#remembered(this.#known, driver, () => this.#askAbilities(driver));
   }

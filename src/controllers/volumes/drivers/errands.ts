@@ -12,7 +12,7 @@ import { Retries } from './retries.ts';
 
 /** The maximum number of concurrent background calls per driver and node. */
 const atOnce = 8;
-/** The maximum backoff for an unreachable agent. Nothing signals its return, and retrying is cheap. */
+/** The maximum backoff for an unreachable driver or agent. Nothing signals its return, and retrying is cheap. */
 const awayMs = 10_000;
 /**
  * The pause after a repeated driver call for the same cached version of an object, so that a stale cache does not cause

@@ -33,7 +33,7 @@ import { createRequest, secretRef, volumeNameOf, volumeOf, withDefaultFsType } f
 
 const workers = 8;
 /**
- * The recheck interval for a claim that cannot be provisioned here yet, for example because a sidecar serves its
+ * The recheck interval for a claim that this controller cannot provision yet, for example because a sidecar serves its
  * driver.
  */
 const lookAgainMs = 60_000;

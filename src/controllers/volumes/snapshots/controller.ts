@@ -149,7 +149,7 @@ class SnapshotController {
     await this.#loop.writeStatus(prepared, statusOf(prepared, made));
   }
 
-  /** Binds a snapshot to a pre-provisioned content. */
+  /** Binds a snapshot to a pre-provisioned VolumeSnapshotContent. */
   async #adopt(snapshot: VolumeSnapshot): Promise<void> {
     const name = contentNameOf(snapshot);
     const content = this.#contents.get(name);

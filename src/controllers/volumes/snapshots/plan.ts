@@ -106,7 +106,7 @@ export function newContent(
   };
 }
 
-/** Derives the snapshot's status from that of its content. */
+/** Derives the snapshot's status from that of its VolumeSnapshotContent. */
 export function statusOf(
   { status: before }: VolumeSnapshot,
   { metadata, status }: VolumeSnapshotContent,

@@ -1,6 +1,7 @@
 /**
  * Creates and deletes snapshots through their driver according to VolumeSnapshotContents, in place of the
- * `csi-snapshotter` sidecar. A snapshot is named after its object's UID, so a repeated request creates no duplicate.
+ * `csi-snapshotter` sidecar. A snapshot is named after the UID of its VolumeSnapshot, so a repeated request creates no
+ * duplicate.
  */
 import { create } from '@bufbuild/protobuf';
 import { timestampMs } from '@bufbuild/protobuf/wkt';
@@ -271,13 +272,13 @@ class Snapshotter {
   }
 }
 
-/** Whether the content still needs work from this controller. */
+/** Whether the VolumeSnapshotContent still needs work from this controller. */
 function isOpen(content: VolumeSnapshotContent): boolean {
   const { metadata, spec } = content;
   if (!isDeleting(content))
     return !isReady(content) || metadata?.annotations?.[snapshotAnnotations.beingCreated] !== undefined;
   if (!metadata?.finalizers?.includes(snapshotFinalizers.content)) return false;
-  // A content that was deleted manually is kept while its VolumeSnapshot exists.
+  // A VolumeSnapshotContent that was deleted manually is kept until its VolumeSnapshot is deleted too.
   return !spec.volumeSnapshotRef.uid || metadata.annotations?.[snapshotAnnotations.beingDeleted] !== undefined;
 }
 

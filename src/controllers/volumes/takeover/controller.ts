@@ -57,7 +57,7 @@ class Takeover {
       component: 'attachdetach-controller',
     });
     this.#loop.objects.addIndexer('readiness', (node) => [readinessOf(node) ?? '']);
-    // Any readiness change requeues all silent nodes, because a takeover requires at least one Ready node.
+    // Any readiness change requeues all nodes with Ready=Unknown, because a takeover requires at least one Ready node.
     this.#loop.watches<Node>(resources.nodes, ({ object, old, isGone }) =>
       isGone || readinessOf(object) !== (old && readinessOf(old))
         ? this.#loop.objects.byIndex('readiness', 'Unknown')
@@ -212,8 +212,8 @@ class Takeover {
   }
 
   /**
-   * Whether the node is silent while another node is Ready. If none is Ready, the control plane is more likely at
-   * fault, and the pods would have nowhere to run.
+   * Whether the node's Ready condition is Unknown while another node is Ready. If none is Ready, the control plane is
+   * more likely at fault, and the pods would have nowhere to run.
    */
   #isLost(node: Node): boolean {
     return isSilent(node) && this.#loop.objects.countByIndex('readiness', 'True') > 0;
