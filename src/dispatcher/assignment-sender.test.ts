@@ -53,7 +53,7 @@ it('batches the changes of one event loop turn into one message', async () => {
   expect(sent.slice(1)).toEqual([{ items: ['a', 'b'], revision: 1 }]);
 });
 
-it('sends nothing before begin, then the initial set followed by earlier changes', async () => {
+it('sends nothing before begin() is called, then the initial set, then the items that changed before the call', async () => {
   const { assignments, sent, drain, turn } = sender();
   assignments.touch('pods/ns/late');
   await turn();

@@ -216,7 +216,7 @@ it('events and the Lease are written, and a second session with an unchanged sta
   expect(after.metadata!.resourceVersion).toBe(before.metadata!.resourceVersion);
 });
 
-it('a node can create a mirror pod once, owned by the Node, and no other pod', async () => {
+it('a node can create its own mirror pod, which its Node owns, but no regular pod and no pod for another node', async () => {
   const agent = await session(await master());
   const node = await api.client.get<Node>(resources.nodes, { name: 'n1' });
   const annotations = { 'kubernetes.io/config.mirror': 'hash', 'kubernetes.io/config.source': 'file' };
@@ -235,7 +235,7 @@ it('a node can create a mirror pod once, owned by the Node, and no other pod', a
   expect(refusals.map(({ reason }) => reason)).toEqual(['Forbidden', 'Forbidden']);
 });
 
-it('a node receives only the RuntimeClasses of its pods and its own labels and taints', async () => {
+it("a node receives its pods' RuntimeClasses and its own labels and taints, but no other RuntimeClass or Node", async () => {
   const agent = await session(await master());
   const runtimeClass = (name: string) => ({
     apiVersion: 'node.k8s.io/v1',

@@ -116,7 +116,7 @@ const key = (name: string) => ({ namespace: 'default', name });
 const uidOf = (name: string) => api.find<Pod>(resources.pods, key(name))!.metadata!.uid!;
 const podNames = (agent: TestAgent) => [...agent.objects.keys()].filter((item) => item.startsWith('pods/')).sort();
 
-it("an agent receives the masters' addresses and every change to them", async () => {
+it("an agent receives the masters' addresses, and receives them again when they change", async () => {
   let addresses = ['10.0.0.1:6444'];
   const listeners: (() => void)[] = [];
   const masters = { current: () => addresses, onChange: (listener: () => void) => void listeners.push(listener) };
@@ -130,7 +130,7 @@ it("an agent receives the masters' addresses and every change to them", async ()
 });
 
 describe('authorization', () => {
-  it('only a node may open a session', async () => {
+  it('a session is rejected if the certificate is not that of a node', async () => {
     const { address } = await master();
     for (const [commonName, organization] of [
       ['kubernetes-admin', 'system:masters'],
@@ -158,7 +158,7 @@ describe('authorization', () => {
     });
   });
 
-  it('only masters may call LastSeen', async () => {
+  it('a node may not call LastSeen', async () => {
     const { address } = await master();
     const client = new GrpcClient(DispatcherService, address, clientCredentials(nodeTls));
     cleanups.push(() => client.close());
@@ -180,7 +180,7 @@ describe('Hello', () => {
     expect(agent.welcome).toMatchObject({ master: 'm1', full: true });
   });
 
-  it('preserves the spec and foreign labels and conditions of an existing Node', async () => {
+  it('preserves the spec of an existing Node, and the labels and conditions that other writers set', async () => {
     api.seed<Node>(resources.nodes, {
       metadata: { name: 'n1', labels: { zone: 'old', team: 'x' } },
       spec: { podCIDR: '10.7.0.0/24', unschedulable: true },
@@ -299,7 +299,7 @@ describe('assignments', () => {
     await agent.until(() => JSON.stringify(agent.objects.get('persistentvolumes/default/data')).includes('/b'));
   });
 
-  it('come in chunks that stay within their limits, the revision only with the last', async () => {
+  it('come in chunks within the size limits, and the early chunks carry no revision', async () => {
     const big = 'x'.repeat(maxChunkBytes / 4);
     for (let i = 0; i < 230; i++) api.seed(resources.pods, pod(`small-${i}`, 'n1'));
     for (let i = 0; i < 6; i++)
@@ -342,7 +342,7 @@ describe('projected certificates', () => {
     spec: { podName: 'a', nodeName },
   });
 
-  it('are sent with every change, and only while a pod of the node projects them', async () => {
+  it('are sent and updated while a pod of the node projects them, and removed afterwards', async () => {
     const agent = await connect((await master()).address)
       .hello()
       .synced();
@@ -468,7 +468,7 @@ describe('resuming', () => {
   });
 });
 
-describe('statuses', () => {
+describe('status updates', () => {
   async function session(...names: string[]): Promise<TestAgent> {
     for (const name of names) api.seed(resources.pods, pod(name, 'n1'));
     const { address } = await master();
@@ -615,7 +615,7 @@ describe('statuses', () => {
     await agent.until(() => !agent.objects.has('pods/default/a'));
   });
 
-  it('of the node and events are written', async () => {
+  it("that carry the node's status or an event are written", async () => {
     const agent = await session();
     const event = { metadata: { name: 'e1', namespace: 'default' }, reason: 'Pulled', involvedObject: {} };
     const ack = await agent.report(
@@ -628,7 +628,7 @@ describe('statuses', () => {
     expect(api.all<Event>(resources.events).map((item) => item.reason)).toEqual(['Pulled']);
   });
 
-  it('of a repeated event raise its count', async () => {
+  it('that repeat an event raise its count', async () => {
     const agent = await session();
     const event = (count: number, lastTimestamp: string) => ({
       kind: Kind.EVENT,
@@ -667,7 +667,7 @@ describe('liveness', () => {
     await answered;
   }
 
-  it('grants the volume lease according to the lease record on the Node, and still serves agents that request no lease', async () => {
+  it('grants or refuses the volume lease according to the lease record on the Node', async () => {
     const { address } = await master();
     const client = new GrpcClient(DispatcherService, address, clientCredentials(nodeTls));
     cleanups.push(() => client.close());
@@ -785,7 +785,7 @@ describe('liveness', () => {
     expect(unknown).toBe(-1);
   });
 
-  it('is reflected in a Lease owned by the Node', async () => {
+  it('is reflected in a Lease that the node holds', async () => {
     const { address } = await master();
     await connect(address).hello().synced();
     const leaseKey = { namespace: 'kube-node-lease', name: 'n1' };

@@ -35,7 +35,7 @@ const start = (storageCapacity: boolean) => {
   void volumeCapacityController(h.context, storage.call).run();
 };
 
-it('publishes the capacity of each topology segment, and deletes it with the class', async () => {
+it('publishes a CSIStorageCapacity per topology segment, and deletes them when their StorageClass is deleted', async () => {
   storage.answers.GetCapacity = () => ({ availableCapacity: 30n * gib, maximumVolumeSize: 20n * gib });
   start(true);
   await h.client.until(() => capacities().length === 2);
@@ -67,7 +67,7 @@ it('deletes its own objects for a driver without storageCapacity, and keeps thos
   expect(storage.methods).toEqual([]);
 });
 
-it('rounds capacity down, so that small changes cause no update', () => {
+it('rounds a large capacity down, and leaves a small one exact', () => {
   expect(rounded(100n * gib + 12_345n)).toBe(100n * gib);
   expect(rounded(100n * gib - 1n)).toBe(99n * gib);
   expect([rounded(0n), rounded(77n)]).toEqual([0n, 77n]);

@@ -73,7 +73,7 @@ describe('the attacher', () => {
     expect([storage.methods, h.client.all(attachments)]).toEqual([[], [next]]);
   });
 
-  it("detaches an uncached volume before removing the VolumeAttachment's finalizer", async () => {
+  it('detaches a volume whose PersistentVolume is not in the cache, and lets the VolumeAttachment be deleted', async () => {
     await freezeCache(h, volumes);
     seedVolume();
     seed(attachments, attachment({ ...marked, deletionTimestamp }, true));
@@ -132,7 +132,7 @@ describe('the provisioner', () => {
   });
 });
 
-it('the resizer records a new size only on the claim and the volume that it resized', async () => {
+it('the resizer does not record the new size on a claim and a volume that were replaced during the resize', async () => {
   const capacity = { storage: '1Gi' };
   const volume = (uid: string) => ({ metadata: { name: 'disk', uid }, spec: { csi, capacity } });
   const claim = (uid: string, size: string) => ({

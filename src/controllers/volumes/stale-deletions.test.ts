@@ -79,7 +79,7 @@ it.each<[string, () => unknown]>([
         spec: { volumeName: 'kept' },
       } as object),
   ],
-])('keeps the data of a released volume that %s', async (_, change) => {
+])('keeps the data of a released volume that %s, even if the cache is stale', async (_, change) => {
   for (const name of ['kept', 'unwanted']) client.seed(volumes, releasedVolume(name));
   await freezeCache(volumes);
   await change();
@@ -138,16 +138,19 @@ async function replaceContent(): Promise<void> {
 it.each<[string, () => unknown]>([
   ['was set to Retain', retainContent],
   ['was created again for another snapshot', replaceContent],
-])('does not delete a VolumeSnapshotContent with its snapshot if it %s', async (_, change) => {
-  seedDeletedSnapshots();
-  await freezeCache(contents);
-  await change();
-  void volumeSnapshotController(leader.context, storage.call).run();
-  await client.until(() => isDeleted('unwanted'));
-  expect(isDeleted('kept')).toBe(false);
-});
+])(
+  'keeps the VolumeSnapshotContent of a deleted snapshot if that content %s and the cache is stale',
+  async (_, change) => {
+    seedDeletedSnapshots();
+    await freezeCache(contents);
+    await change();
+    void volumeSnapshotController(leader.context, storage.call).run();
+    await client.until(() => isDeleted('unwanted'));
+    expect(isDeleted('kept')).toBe(false);
+  },
+);
 
-it('keeps a deleted snapshot for a restoring claim that the cache lacks', async () => {
+it('keeps the VolumeSnapshotContent of a deleted snapshot while a claim that is not yet cached restores from it', async () => {
   seedDeletedSnapshots();
   await freezeCache(claims);
   const dataSource = { apiGroup: 'snapshot.storage.k8s.io', kind: 'VolumeSnapshot', name: 'kept' };

@@ -37,7 +37,7 @@ const volumes = () => h.client.all<PersistentVolume>(resources.persistentVolumes
 const phases = (objects: readonly { status?: { phase?: string | undefined } | undefined }[]) =>
   objects.map(({ status }) => status?.phase);
 
-it('binds concurrent claims to distinct volumes, and releases the volumes of deleted claims', async () => {
+it('binds concurrent claims to distinct volumes, and releases the volume of a deleted claim', async () => {
   const names = Array.from({ length: 20 }, (_, i) => `n${i}`);
   void volumeBinderController(h.context).run();
   for (const name of names) await h.client.create(resources.persistentVolumeClaims, claim(name));

@@ -23,7 +23,7 @@ function budgetFor(pods: number) {
   return { budget, cache, fill };
 }
 
-test('each workload gets half of the remaining budget, and always a few pods', () => {
+test('each workload gets half of the remaining budget, but never less than a minimum number of pods', () => {
   expect([...'abcdefg'].map(budgetFor(400).fill)).toEqual([200, 100, 50, 25, 15, 15, 15]);
 });
 
@@ -37,7 +37,7 @@ test('pods that start or are deleted free their budget', () => {
   expect(budget.room('a', bytes)).toBe(3);
 });
 
-test('pods count while they are being created', async () => {
+test('pods count against the budget while they are being created', async () => {
   const { budget } = budgetFor(400);
   expect(await budget.reserve('a', 200, bytes, async () => budget.room('b', bytes))).toBe(100);
   expect(budget.room('b', bytes)).toBe(200);

@@ -40,7 +40,7 @@ test.each(['other', 'mirror'])(
   },
 );
 
-test('the report of a node that only stores the image counts until a node that runs it reports', async () => {
+test('an image report from a node that was not assigned the image counts only until an assigned node reports', async () => {
   const { reports, found } = start();
   await reports.reporter('other')(report(2, 30));
   expect(found()).toEqual([2, false]);

@@ -109,7 +109,7 @@ const pod = (name: string, podIP?: string): Pod => ({
 });
 
 describe('the network stream', () => {
-  it('is open only to nodes', async () => {
+  it('rejects a client that is not a node', async () => {
     const address = await master();
     const { seen, until } = listen(address, 0, await pki.issue('somebody', ['system:masters']));
     await until(() => seen.error !== undefined);
@@ -173,7 +173,7 @@ describe('the network stream', () => {
     expect(seen.suspects).toEqual(['', 'n2', '']);
   });
 
-  it('sends a scoped agent only its own pods and their policy peers, an older agent all pods, and a pod digest on resume', async () => {
+  it("sends only a node's own pods and their policy peers if its agent requests that, all pods otherwise, and a pod digest on resume", async () => {
     const remote = (name: string, ip: string) => ({ ...pod(name, ip), spec: { containers: [], nodeName: 'n2' } });
     for (const one of [pod('own', '10.0.0.1'), remote('peer', '10.0.1.1'), remote('other', '10.0.1.2')])
       api.seed(resources.pods, one);
@@ -207,7 +207,7 @@ describe('the network stream', () => {
     expect(seen.error).toMatchObject({ code: Code.UNAVAILABLE, details: 'this master has no leader' });
   });
 
-  it('resumes with what changed meanwhile', async () => {
+  it('sends a resuming agent only the changes, not the full set', async () => {
     api.seed(resources.services, service('a'));
     const address = await master();
     const first = listen(address);

@@ -20,11 +20,14 @@ test.each([
   [{ signerName: 'a.io/s' }, 0, []],
   [{ signerName: 'a.io/s', labelSelector: {} }, 2, ['AAAA', 'BBBB', 'CCCC']],
   [{ signerName: 'a.io/s', labelSelector: { matchLabels: { live: 'yes' } } }, 1, ['AAAA', 'CCCC']],
-])('trustAnchors of %j are normalized, sorted and unique', (query, bundles, certificates) => {
-  const name = trustQueryName(query);
-  expect(name).not.toContain('/');
-  expect(trustAnchors(parseTrustQuery(name), all)).toEqual({ bundles, pem: certificates.map(pem).join('') });
-});
+])(
+  'trustAnchors returns normalized, sorted and unique certificates for the query %j',
+  (query, bundles, certificates) => {
+    const name = trustQueryName(query);
+    expect(name).not.toContain('/');
+    expect(trustAnchors(parseTrustQuery(name), all)).toEqual({ bundles, pem: certificates.map(pem).join('') });
+  },
+);
 
 test('trustAnchors reports a problem if the certificates exceed maxTrustAnchorBytes', () => {
   const huge = bundle('huge', '', '', pem('A'.repeat(maxTrustAnchorBytes)));

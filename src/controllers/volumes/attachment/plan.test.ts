@@ -37,7 +37,7 @@ function outcome(one: PersistentVolume, world: Partial<AttachmentWorld>): string
   return parts.join(', ');
 }
 
-it('attaches a shareable volume to every node with a pod that uses it, and any other volume to only one', () => {
+it('attaches a ReadWriteMany volume to every node with an unfinished pod, and a ReadWriteOnce volume to only one', () => {
   const pods = [pod('a'), pod('b'), pod('c', 'Succeeded')];
   expect(outcome(volume('ReadWriteMany'), { pods })).toBe('attach a, attach b');
   expect(outcome(volume('ReadWriteOnce'), { pods })).toBe('attach a, blocked on-b');
@@ -47,7 +47,7 @@ it('attaches a shareable volume to every node with a pod that uses it, and any o
   expect(outcome(volume('ReadWriteOnce'), { pods: [pod('a')], attachments: [attachment('a')] })).toBe('');
 });
 
-it('waits for a node to release the volume, unless the node is deleted or unready for too long', () => {
+it('waits for a node to release the volume, unless the node is deleted, out of service or unready for too long', () => {
   const left = (world: Partial<AttachmentWorld>) => outcome(volume(), { attachments: [attachment('a')], ...world });
   expect(left({})).toBe('detach a');
   expect(left({ node: () => using(true), unwantedSinceMs: () => 0 })).toBe('again in 360 s');

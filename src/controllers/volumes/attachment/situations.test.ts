@@ -100,14 +100,17 @@ it.each([
 it.each<['True' | 'Unknown', string[]]>([
   ['True', ['a']],
   ['Unknown', []],
-])('detaches at once from a Node deleted with Ready=%s only if it was lost', async (ready, expected) => {
-  seedAttachment();
-  mountOn(ready);
-  await lead();
-  client.remove(resources.nodes, { name: 'a' });
-  await client.idle(5);
-  expect(nodes()).toEqual(expected);
-});
+])(
+  'detaches at once from a deleted Node only if its Ready condition was Unknown (Ready=%s)',
+  async (ready, expected) => {
+    seedAttachment();
+    mountOn(ready);
+    await lead();
+    client.remove(resources.nodes, { name: 'a' });
+    await client.idle(5);
+    expect(nodes()).toEqual(expected);
+  },
+);
 
 it('detaches as soon as a deleted Node registers again without the volume', async () => {
   seedAttachment();
@@ -131,7 +134,7 @@ it.each<[string, () => void]>([
   }
 });
 
-it('excludes time without a leader from the detach timeout, and restarts it when a pod needs the volume again', async () => {
+it('restarts the detach timeout when a pod needs the volume again, also across leader changes', async () => {
   seedAttachment();
   mountOn('Unknown');
   await lead();

@@ -81,7 +81,7 @@ describe('a claim without a volume', () => {
     expect(outcome(wanted, [volume('good', { labels: { disk: 'ssd' } }), one])).toBe('good');
   });
 
-  it('gets its reserved volume even if others are smaller, or an event if that does not match', () => {
+  it('gets the volume reserved for it even if another is smaller, or an event if the reserved volume does not match', () => {
     const claimRef = { namespace: 'default', name: 'data' };
     const small = volume('small', { size: '5Gi' });
     expect(outcome(claim(), [small, volume('kept', { claimRef, storageClassName: 'any' })])).toBe('kept');

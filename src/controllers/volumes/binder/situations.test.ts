@@ -87,7 +87,7 @@ it.each<[string, PersistentVolumeClaim | undefined, PersistentVolume[], string]>
   ['a second volume that was provisioned', bound, [volume('a', reserved('now')), volume('b', { ...reserved('now'), ...deleting }, marked(provisionedBy))], 'Bound a, Bound now, Released now'],
   ['a volume whose claim is gone', undefined, [volume('a', reserved('now'), {}, 'Bound')], 'none, Released now'],
   ['a volume that nothing can delete', undefined, [volume('a', { ...reserved('now'), ...deleting }, {}, 'Bound')], 'none, Failed now'],
-])('settles %s', async (_, given, all, expected) => {
+])('sets the expected binding and phases in this case: %s', async (_, given, all, expected) => {
   const { h, outcome } = setUp(all);
   if (given) h.client.seed(claims, given);
   expect(await outcome()).toBe(expected);

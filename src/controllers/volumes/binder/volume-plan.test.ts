@@ -16,7 +16,7 @@ function volume(
   return { metadata: { name: 'v', annotations }, spec, status: { phase } };
 }
 
-it('a volume is Available without a bound claim, and Bound while its claim names it', () => {
+it('a volume is Available while its claimRef has no UID, and Bound once that claim names it', () => {
   expect(planVolume(volume(), undefined)).toEqual({ phase: 'Available' });
   expect(planVolume(volume({ claimRef: { namespace: 'default', name: 'data' } }), undefined).phase).toBe('Available');
   expect(planVolume(volume({ claimRef }), claimOn('v'))).toEqual({ phase: 'Bound' });
@@ -29,7 +29,7 @@ it.each([
   ['Delete', {}, 'Failed', 'error getting deleter volume plugin for volume "v": no deletable volume plugin matched'],
   ['Delete', { 'pv.kubernetes.io/provisioned-by': 'disks.example.com' }, 'Released', undefined],
 ])(
-  'a volume is reclaimed by policy %s with annotations %o when its claim is gone',
+  'a volume with reclaim policy %s and annotations %o gets the expected phase and event when its claim is gone',
   (persistentVolumeReclaimPolicy, annotations, phase, message) => {
     const plan = planVolume(volume({ claimRef, persistentVolumeReclaimPolicy }, annotations), undefined);
     expect(plan.phase).toBe(phase);

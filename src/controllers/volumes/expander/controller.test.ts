@@ -4,7 +4,7 @@ import type { EventRecorder } from '../../../client/events.ts';
 import { harness } from '../../testing/harness.ts';
 import { volumeExpanderController } from './controller.ts';
 
-it('reports each request for more space once', async () => {
+it('records one ExternalExpanding event for each request for more space', async () => {
   const { client, context, stop } = harness();
   onTestFinished(stop);
   const metadata = { namespace: 'default', name: 'data' };

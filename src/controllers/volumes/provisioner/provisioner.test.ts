@@ -96,7 +96,7 @@ it('clears the selected node when it has no capacity, and reports why on the cla
   expect(storage.methods).toEqual(['CreateVolume']);
 });
 
-it('deletes the volume of a claim that was deleted before the driver responded', async () => {
+it('deletes the volume of a claim that is deleted after CreateVolume timed out', async () => {
   const create = storage.answers.CreateVolume!;
   storage.answers.CreateVolume = FakeStorage.refuse(4, 'too late');
   start({ [volumeAnnotations.selectedNode]: 'a' });
@@ -127,7 +127,7 @@ it('deletes a volume that an earlier leader created for a since-deleted claim', 
   expect(volumes()).toEqual([]);
 });
 
-it('calls no local driver for a deleted claim without a selected node', async () => {
+it('does not call a driver of node-local disks for a deleted claim without a selected node', async () => {
   for (const name of ['a', 'b'])
     h.client.change<Node>(resources.nodes, { name }, (node) => {
       node.metadata!.labels = { [rackLabel]: name };

@@ -49,7 +49,7 @@ it('completes immediately if no node expansion is required', async () => {
   expect(status()).toEqual({ phase: 'Bound', capacity: { storage: '3Gi' }, allocatedResources: { storage: '3Gi' } });
 });
 
-it('reports an infeasible size, and retries only when the claim requests less', async () => {
+it('reports an infeasible size, and retries after the claim requests less', async () => {
   storage.answers.ControllerExpandVolume = FakeStorage.refuse(11, 'at most 2 GiB');
   start();
   await h.client.until(() => status()?.allocatedResourceStatuses?.storage === 'ControllerResizeInfeasible');

@@ -122,7 +122,7 @@ it("with the Retain policy, the driver's snapshot and the VolumeSnapshotContent 
   expect(storage.methods).toEqual(['CreateSnapshot']);
 });
 
-it('reports a missing class or claim, and takes the snapshot once it exists', async () => {
+it('reports a missing claim or class, and takes the snapshot once both exist', async () => {
   start();
   await ask({ volumeSnapshotClassName: 'nowhere', source: { persistentVolumeClaimName: 'late' } });
   const says = (message: string) => h.client.until(() => snapshot()?.status?.error?.message === message);
@@ -155,7 +155,7 @@ it('reports a driver error, and retries with the same snapshot name', async () =
   expect(new Set(names).size).toBe(1);
 });
 
-it('keeps the claim until its snapshot is ready, and deletes a snapshot that may have been taken', async () => {
+it("keeps the source claim after CreateSnapshot timed out, and deletes the driver's snapshot with the VolumeSnapshot", async () => {
   const take = storage.answers.CreateSnapshot!;
   storage.answers.CreateSnapshot = FakeStorage.refuse(4, 'too late');
   h.client.seed(snapshotResources.classes, classOf());

@@ -109,7 +109,7 @@ it('does not revoke a volume lease while no node is Ready', async () => {
   await h.client.until(() => record().state === 'revoked');
 });
 
-it('events about a revoked lease do not call a Ready node silent, and need a volume that moves', async () => {
+it('a Ready node with a revoked volume lease is not reported as unresponsive, and gets no event without a movable volume', async () => {
   await h.client.idle();
   for (const name of ['a', 'b'])
     h.client.change<Node>(resources.nodes, { name }, (node) => {
