@@ -19,7 +19,7 @@ export function requireNode(subject: Subject): string {
   if (name !== '' && subject.organizations.includes(nodesGroup)) return name;
   throw new DispatchError(
     status.PERMISSION_DENIED,
-    `"${subject.commonName}" is not a node: the certificate must name "${nodeUserPrefix}NAME" in "${nodesGroup}"`,
+    `"${subject.commonName}" is not a node: a node's certificate must have the common name "${nodeUserPrefix}NAME" and the organization "${nodesGroup}"`,
   );
 }
 

@@ -59,7 +59,7 @@ export class LeaseRenewer {
       // Omit the stack trace for ServiceUnavailable: without a leader it repeats every few seconds, and the cause is
       // logged elsewhere.
       const what = isReason(error, 'ServiceUnavailable') ? { reason: (error as Error).message } : { err: error };
-      this.#options.logger.warn({ node, ...what }, 'the Lease of a node was not renewed');
+      this.#options.logger.warn({ node, ...what }, "could not renew a node's Lease");
     }
   }
 

@@ -24,7 +24,7 @@ export function lastSeenHere({ lastSeen }: DispatcherParts, nodes: readonly stri
   if (nodes.length > maxLastSeenNodes)
     throw new DispatchError(
       status.INVALID_ARGUMENT,
-      `${nodes.length} nodes in one request; the limit is ${maxLastSeenNodes}`,
+      `the request names ${nodes.length} nodes, and the limit is ${maxLastSeenNodes}`,
     );
   return nodes.map((node) => BigInt(lastSeen.ageMs(node)));
 }

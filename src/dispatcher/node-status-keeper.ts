@@ -77,7 +77,8 @@ export class NodeStatusKeeper {
         const hasWritten = await restoreNodeStatus(client, nodeName, () => this.#due(), this.#options);
         if (hasWritten) logger.info({ node: nodeName }, 'node status restored from its last report');
       } catch (error) {
-        if (!this.#options.signal.aborted) logger.warn({ node: nodeName, err: error }, 'node status not restored');
+        if (!this.#options.signal.aborted)
+          logger.warn({ node: nodeName, err: error }, "could not restore a node's status from its last report");
       }
     } while (this.#isAskedAgain);
     this.#restoring = false;

@@ -117,7 +117,7 @@ function closeStreamsWhenIsolated(parts: DispatcherParts): void {
   const { options, clock, signal } = parts;
   const setIsolated = (isIsolated: boolean): void => {
     parts.hasQuorum = !isIsolated;
-    if (isIsolated) parts.streams.closeAll('this master is cut off from the others');
+    if (isIsolated) parts.streams.closeAll('this master is cut off from the majority of masters');
   };
   if (options.followIsolation) {
     options.followIsolation(setIsolated);

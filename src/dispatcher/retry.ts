@@ -43,7 +43,7 @@ export async function retry<T>(options: RetryOptions, attempt: (count: number) =
       if (isDefinite(error) || options.signal.aborted) throw error;
       // Retry a first conflict without delay: the next attempt reads the new version.
       if (count === 0 && isReason(error, 'Conflict')) continue;
-      options.logger.debug({ err: error, attempt: count }, 'a write failed; will retry');
+      options.logger.debug({ err: error, attempt: count }, 'an API request failed; will retry');
       await delay(options.clock, backoffMs(count, retryBaseMs, retryMaxMs), options.signal);
       if (options.signal.aborted) throw error;
     }

@@ -102,7 +102,7 @@ function openNetworkStream(parts: DispatcherParts, call: NetworkCall, nodeName: 
 function requireCapacity({ signal }: DispatcherParts, open: number, what: string): void {
   if (signal.aborted) throw new DispatchError(status.UNAVAILABLE, 'this master is shutting down');
   if (open >= maxSessions)
-    throw new DispatchError(status.RESOURCE_EXHAUSTED, `this master has ${maxSessions} ${what} already`);
+    throw new DispatchError(status.RESOURCE_EXHAUSTED, `this master has reached its limit of ${maxSessions} ${what}`);
 }
 
 /** Ends the stream with a gRPC status if `open` throws. */

@@ -13,7 +13,7 @@ const growth = 8;
 /** The maximum size of `#doomed`. The oldest entry is evicted first. */
 const maxDoomed = 1_000;
 const tooManyPending =
-  "too many Pending pods for the control plane's memory. More are created as these start: add nodes or scale down";
+  "too many Pending pods for the control plane's memory. More pods will be created as the Pending ones start: add nodes or scale down";
 
 export class PodControl {
   readonly #pods: Owned<Pod>;

@@ -30,7 +30,7 @@ export function takeReport(reporter: ContentReporter, report: ContentReport, log
   try {
     reporter.take({ first: report.first, added: digestsOf(report.added), removed: digestsOf(report.removed) });
   } catch (error) {
-    logger.warn({ err: error }, 'ignored an invalid image report from a node');
+    logger.warn({ err: error }, "ignored an invalid report of a node's image blobs");
   }
 }
 
@@ -74,7 +74,8 @@ export function findContent(
 }
 
 function digestsOf(bytes: Uint8Array): string[] {
-  if (bytes.length % digestBytes !== 0) throw new RangeError(`${bytes.length} bytes are not a whole number of digests`);
+  if (bytes.length % digestBytes !== 0)
+    throw new RangeError(`the list of digests has ${bytes.length} bytes, which is not a multiple of the digest size`);
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   return Array.from({ length: bytes.length / digestBytes }, (_, i) =>
     buffer.toString('latin1', i * digestBytes, (i + 1) * digestBytes),

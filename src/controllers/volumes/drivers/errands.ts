@@ -89,7 +89,7 @@ export class Errands {
       this.#retries.failed(uid, isAway(error) ? awayMs : undefined);
       if (signal.aborted) return undefined;
       await failed(error as Error).catch((err: unknown) =>
-        logger.warn({ err, driver }, 'cannot report a failed driver call'),
+        logger.warn({ err, driver }, 'cannot record a failed CSI driver call in an event or status'),
       );
       return undefined;
     }

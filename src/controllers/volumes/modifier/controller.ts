@@ -83,7 +83,12 @@ export function volumeModifierController(context: ControllerContext, call: CallD
     });
     const patch = { metadata: { uid: volume.metadata?.uid }, spec: { volumeAttributesClassName: target } };
     await client.patch(resources.persistentVolumes, { name }, 'merge', patch);
-    loop.recorder.record(claim, 'Normal', 'VolumeModifySuccessful', `volume ${name} has the attributes of "${target}"`);
+    loop.recorder.record(
+      claim,
+      'Normal',
+      'VolumeModifySuccessful',
+      `volume ${name} now uses VolumeAttributesClass "${target}"`,
+    );
   }
 
   async function writeStatus({ metadata }: PersistentVolumeClaim, change: (status: Status) => Status): Promise<void> {

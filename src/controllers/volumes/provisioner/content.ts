@@ -65,7 +65,9 @@ export async function contentOf(
     if (kind === 'PersistentVolumeClaim' && !apiGroup) return copyOf(`${namespace}/${name}`, driver, sources);
     if (kind === 'VolumeSnapshot' && apiGroup === snapshotGroup) return restored(claim, name, driver, sources);
   }
-  throw new Error(`cannot provision a volume from this ${kind} data source`);
+  throw new Error(
+    `cannot provision a volume from this ${kind}: the data source must be a PersistentVolumeClaim or VolumeSnapshot in the claim's namespace`,
+  );
 }
 
 function copyOf(key: string, driver: string, { claims, volumes, drivers }: ContentSources): VolumeContent {
@@ -76,7 +78,7 @@ function copyOf(key: string, driver: string, { claims, volumes, drivers }: Conte
   if (original?.status?.phase !== 'Bound' || !csi)
     throw new Error(`cannot clone claim "${name}": it does not exist or is not bound to a CSI volume`);
   if (csi.driver !== driver)
-    throw new Error(`the volume of claim "${name}" belongs to another driver, "${csi.driver}"`);
+    throw new Error(`cannot clone claim "${name}": its volume belongs to another driver, "${csi.driver}"`);
   return {
     source: { type: { case: 'volume', value: { volumeId: csi.volumeHandle } } },
     ability: ControllerCan.CLONE_VOLUME,
@@ -101,7 +103,8 @@ async function restored(
   const contentName = snapshot.status?.boundVolumeSnapshotContentName;
   if (!isReady(snapshot) || !contentName) throw new ContentNotReady(`snapshot "${name}" is not ready to be used`);
   const content = await get(client.get<VolumeSnapshotContent>(snapshotResources.contents, { name: contentName }));
-  if (!isBoundTo(content, snapshot)) throw new Error(`snapshot "${name}" is not bound to its content correctly`);
+  if (!isBoundTo(content, snapshot))
+    throw new Error(`snapshot "${name}" names a VolumeSnapshotContent that is not bound to it`);
   const problem = misfitOf(claim, content, driver);
   if (problem !== undefined) throw new Error(`snapshot "${name}" ${problem}`);
   return {

@@ -198,7 +198,7 @@ class Provisioner {
     const about = `volume for claim "${namespace}/${name}"`;
     this.#loop.recorder.record(claim, 'Normal', 'Provisioning', `driver "${driver}" is provisioning a ${about}`);
     const volume = await order.create();
-    if (!volume?.volumeId) throw new Error(`driver "${driver}" returned no volume`);
+    if (!volume?.volumeId) throw new Error(`driver "${driver}" returned no volume ID from CreateVolume`);
     const owner = this.#otherOwnerOf(volume, claim, driver);
     if (owner)
       throw new Error(`driver "${driver}" returned volume "${volume.volumeId}", which belongs to claim "${owner}"`);

@@ -195,7 +195,9 @@ export function filledSecretRef(
     text.replace(/\$\{([^}]*)\}/g, (whole, place: string) => {
       const value = find(place);
       if (value === undefined)
-        throw new Error(`cannot resolve the placeholder "${whole}" in the ${of} secret parameters of the class`);
+        throw new Error(
+          `cannot resolve the placeholder "${whole}" in the class parameter "csi.storage.k8s.io/${of}-secret-name" or "-secret-namespace"`,
+        );
       return value;
     });
   return { name: fill(name), namespace: fill(namespace) };

@@ -139,7 +139,7 @@ class Snapshotter {
       },
       secrets: await this.#secretOf(content),
     });
-    if (!snapshot?.snapshotId) throw new Error(`driver "${driver}" returned no snapshot`);
+    if (!snapshot?.snapshotId) throw new Error(`driver "${driver}" returned no snapshot ID from CreateSnapshot`);
     return snapshot;
   }
 

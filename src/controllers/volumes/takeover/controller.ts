@@ -109,7 +109,10 @@ class Takeover {
       attached: own.map(({ spec }) => spec.source.persistentVolumeName ?? ''),
     });
     if (step.do !== 'nothing' && step.do !== 'wait')
-      this.#context.logger.info({ node: name, step: step.do }, "carrying out a step of a node's volume takeover");
+      this.#context.logger.info(
+        { node: name, step: step.do },
+        "updating a node's volume lease or moving its volumes away",
+      );
     switch (step.do) {
       case 'nothing':
         return undefined;

@@ -3,16 +3,16 @@
 const maxNamed = 3;
 
 export function becauseLost(node: string, volumes: readonly string[], atMs: number): string {
-  return `Node ${node} does not answer: its pods with ${named(volumes)} are replaced at ${timeOfDay(atMs)}, when its volume lease expires.`;
+  return `Node ${node} is not responding: its pods with ${named(volumes)} will be replaced at ${timeOfDay(atMs)}, when its volume lease expires.`;
 }
 
 export function becauseRevoked(node: string, volumes: readonly string[], atMs: number): string {
-  return `The volume lease of node ${node} was revoked: its pods with ${named(volumes)} are replaced at ${timeOfDay(atMs)}, when the lease expires.`;
+  return `The volume lease of node ${node} was revoked: its pods with ${named(volumes)} will be replaced at ${timeOfDay(atMs)}, when the lease expires.`;
 }
 
 export function becauseStaying(node: string, volumes: readonly string[]): string {
-  const ends = 'until it answers, its Node is deleted, or it gets the taint node.kubernetes.io/out-of-service';
-  return `Node ${node} does not answer: ${named(volumes)} ${new Set(volumes).size === 1 ? 'stays' : 'stay'} with it ${ends}.`;
+  const ends = 'at least until the node responds, is deleted, or gets the taint node.kubernetes.io/out-of-service';
+  return `Node ${node} is not responding: ${named(volumes)} ${new Set(volumes).size === 1 ? 'stays' : 'stay'} there ${ends}.`;
 }
 
 function named(volumes: readonly string[]): string {
