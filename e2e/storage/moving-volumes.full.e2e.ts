@@ -282,7 +282,7 @@ async function isOpen(node: string): Promise<boolean> {
 /** Checks that the pod, node and volume all explain what the failover is waiting for, and until when. */
 async function expectExplanation(lost: string, volume: string): Promise<void> {
   const sentence = new RegExp(
-    `Node ${lost} does not answer: its pods with volume ${volume} are replaced at \\d\\d:\\d\\d:\\d\\d UTC`,
+    `Node ${lost} is not responding: its pods with volume ${volume} will be replaced at \\d\\d:\\d\\d:\\d\\d UTC`,
   );
   for (const about of ['pod db-0', `node ${lost}`, `pv ${volume}`])
     await waitFor(`describe ${about}`, async () => sentence.test(await cluster.kubectl(`describe ${about}`)), 60_000);

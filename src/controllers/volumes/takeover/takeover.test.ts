@@ -62,11 +62,11 @@ it('takes movable volumes from a lost node after its lease has expired, and reco
     .all<Event>(resources.events)
     .map(({ involvedObject, message }) => [involvedObject.name, message]);
   const moves =
-    'Node a does not answer: its pods with volume pv-moving are replaced at 00:17:08 UTC, when its volume lease expires.';
+    'Node a is not responding: its pods with volume pv-moving will be replaced at 00:17:08 UTC, when its volume lease expires.';
   for (const about of ['a', 'moving', 'pv-moving']) expect(messages).toContainEqual([about, moves]);
   expect(messages).toContainEqual([
     'staying',
-    expect.stringContaining('volume pv-staying stays with it until it answers'),
+    expect.stringContaining('volume pv-staying stays there at least until the node responds'),
   ]);
   clock.advance(1_000);
   await h.client.until(() => record().state === 'free');
@@ -118,6 +118,6 @@ it('a Ready node with a revoked volume lease is not reported as unresponsive, an
   await h.client.until(() => names(resources.events).length >= 3);
   await h.client.idle();
   expect([...new Set(h.client.all<Event>(resources.events).map(({ message }) => message))]).toEqual([
-    'The volume lease of node a was revoked: its pods with volume pv-moving are replaced at 00:17:08 UTC, when the lease expires.',
+    'The volume lease of node a was revoked: its pods with volume pv-moving will be replaced at 00:17:08 UTC, when the lease expires.',
   ]);
 });
