@@ -2,7 +2,7 @@
 import type { Event } from '../../api/generated/types/core-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 
-/** @deprecated Kept only because it is a released export. */
+/** @deprecated Kept only so that code that imports it from an earlier release keeps working. */
 export function createdMs({ metadata }: TypedObject): number {
   return Date.parse(metadata?.creationTimestamp ?? '') || 0;
 }

@@ -170,7 +170,10 @@ export class GarbageCollector {
     return undefined;
   }
 
-  /** Records a warning if an absent owner exists in another namespace, as it does for a copy of a dependent. */
+  /**
+   * Records a warning if an owner that counts as absent exists in another namespace. This happens when a dependent is
+   * copied to a different namespace.
+   */
   #reportForeignOwner(dependent: TypedObject, reference: OwnerReference): void {
     const resource = this.#graph.resourceOf(reference);
     if (!resource?.namespaced) return;
@@ -188,8 +191,8 @@ export class GarbageCollector {
     const { client, informers } = this.#context;
     const { object } = node;
     if (!hasCollectorFinalizer(object)) return undefined;
-    // Wait for the definitions' cache: the graph adds an informer for a custom resource once its definition appears
-    // there.
+    // Wait for the CustomResourceDefinition cache to catch up. The graph watches a custom resource only after its
+    // definition is cached, so dependents of a new kind could be missed.
     if (this.#custom)
       await awaitCaches([informers.of(customResourceDefinitions)], object).catch((error: Error) =>
         this.#refuse(object, [error.message]),
@@ -197,8 +200,9 @@ export class GarbageCollector {
     const { found, hasUncached, unreadable } = await findDependents(client, this.#graph, object);
     const action = planGarbage({ object, owners: [], dependents: found.map((dependent) => dependent.object) });
     if (action.type === 'remove-finalizer' && unreadable.length > 0) this.#refuse(object, unreadable);
-    // Non-blocking dependents get one attempt while the owner still waits. Afterwards it counts as live again for as
-    // long as another finalizer or a grace period keeps it. A failure leaves the dependent until the owner is gone.
+    // Try once to collect the non-blocking dependents before the finalizer is removed. After that, the owner counts as
+    // live for as long as another finalizer or a grace period keeps it, so a dependent that fails here remains until
+    // the owner is gone.
     if (action.type === 'remove-finalizer' && isWaiting(object))
       await inBursts(found, ({ object: { metadata } }) =>
         this.reconcile(metadata!.uid!).catch(() => this.#queue.add(metadata!.uid!)),

@@ -12,8 +12,8 @@ const pageSize = 1_000;
 export interface Dependents {
   readonly found: readonly GraphNode[];
   /**
-   * Whether some dependents were listed from the API server. If so, it is possible that no cache reports their next
-   * change.
+   * Whether some dependents were listed from the API server instead of a cache. The caller must then poll, because an
+   * informer might not report their next change.
    */
   readonly hasUncached: boolean;
   /** Resources that may hold further dependents but cannot be read, each with its error. */

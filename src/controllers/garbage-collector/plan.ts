@@ -7,8 +7,9 @@ export const foregroundFinalizer = 'foregroundDeletion';
 export const orphanFinalizer = 'orphan';
 
 /**
- * `solid`: exists and is not waiting. `waiting`: in foreground deletion, until its blocking dependents are gone.
- * `unknown`: cannot be verified, for example because its kind is not watched.
+ * `solid`: exists and is not in foreground deletion. `waiting`: in foreground deletion, until its blocking dependents
+ * are gone. `absent`: confirmed not to exist. `unknown`: cannot be verified, for example because its kind is not
+ * watched.
  */
 export type OwnerState = 'solid' | 'waiting' | 'absent' | 'unknown';
 
@@ -52,7 +53,8 @@ export function planGarbage({ object, owners, dependents }: GarbageObservation):
   const lost = uids('absent', 'waiting');
   if (lost.length === 0) return { type: 'none' };
   if (lost.length < owners.length) return { type: 'drop-owners', uids: lost };
-  // A waiting owner and a waiting dependent may form a cycle. Break it here, or no deletion in it would finish.
+  // If an owner and a dependent of this object are both in foreground deletion, the three may be part of a cycle in
+  // which each waits for the next forever. Stop blocking the owners to break it.
   const circle = uids('waiting').length > 0 && dependents.some(isWaiting);
   if (circle) {
     const blocking = owners

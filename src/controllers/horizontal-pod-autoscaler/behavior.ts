@@ -63,7 +63,10 @@ export function restrain(behavior: Behavior, step: Step): Restrained {
   };
 }
 
-/** Scales up no further than the lowest recommendation in the window, and down no further than the highest. */
+/**
+ * Returns the stabilized replica count. It scales up no further than the lowest recommendation in the window, and down
+ * no further than the highest. Without `spec.behavior`, it is the highest recommendation.
+ */
 function stabilize(behavior: Behavior, { current, wanted, past, nowMs }: Step): number {
   const recent = (seconds: number) =>
     past.recommendations.filter(({ atMs }) => atMs > nowMs - seconds * 1_000).map(({ replicas }) => replicas);

@@ -89,7 +89,8 @@ export class HorizontalPodAutoscalerController implements Runnable {
     this.#options = options;
     this.#autoscalers = context.informers.of<HorizontalPodAutoscaler>(horizontalPodAutoscalers);
     this.#pods = context.informers.of<Pod>(resources.pods);
-    // The callback does nothing, because an autoscaler that leaves quarantine is evaluated in the next period anyway.
+    // The callback does nothing, because an autoscaler that the loop guard stops skipping is evaluated in the next
+    // period anyway.
     this.#loopGuard = context.informers.guardFor(
       'horizontal-pod-autoscaler',
       horizontalPodAutoscalers,

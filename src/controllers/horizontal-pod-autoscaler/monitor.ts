@@ -30,7 +30,9 @@ const computationDurations = metrics.histogram({
   buckets,
 });
 
-/** `spec`: the autoscaler's spec cannot be applied. `internal`: any other failure. */
+/**
+ * `none`: no failure. `spec`: the target's selector is missing, invalid or ambiguous. `internal`: any other failure.
+ */
 export type ErrorLabel = 'none' | 'spec' | 'internal';
 
 export interface Outcome {

@@ -22,7 +22,7 @@ export interface AutoscalerView {
 }
 
 export interface SelectionProblem {
-  /** The reason of the Event. */
+  /** The `reason` for the Event. It can differ from `reason` below, which is for the condition. */
   readonly event: string;
   readonly reason: string;
   readonly message: string;

@@ -203,7 +203,8 @@ function byAverage(samples: Samples, target: number, isCpu: boolean, view: Targe
 }
 
 /**
- * Scales on a single value for the whole target, compared either per pod (`averageValue`) or as a total (`value`).
+ * Computes the recommendation from a single value for the whole target, compared either per pod (`averageValue`) or as
+ * a total (`value`).
  *
  * @throws MetricError
  */

@@ -1,6 +1,6 @@
 /**
- * Finds the pods that each target selects. Pods selected by two autoscalers are an error, because each would scale on
- * the other's load. Pure.
+ * Finds the pods that each autoscaler's target selects. It is an error if two autoscalers select the same pod, because
+ * each would scale on the other's load. Pure.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { type LabelRequirements, matchesLabels, parseLabelSelector } from '../../api/meta/label-selector.ts';

@@ -12,8 +12,8 @@ const baseMs = 10_000;
 const maxMs = 600_000;
 
 /**
- * Returns the remaining backoff, based on the failures since the last success and ignoring deleted pods. With
- * backoffLimitPerIndex there is no Job-wide backoff.
+ * Returns the remaining backoff, based on the failures since the last success and ignoring failed pods that are being
+ * deleted. With backoffLimitPerIndex there is no Job-wide backoff.
  */
 export function retryInMs({ spec }: Job, pods: readonly Pod[], nowMs: number): number {
   if (spec?.backoffLimitPerIndex !== undefined) return 0;

@@ -48,7 +48,8 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])('counts every success once under random
     invariant: (state) => {
       const pods = state.all<Pod>(resources.pods);
       expect(pods.filter(isActive).length).toBeLessThanOrEqual(parallelism);
-      // A pod that became surplus before it succeeded has no finalizer and does not count.
+      // Collect every pod that succeeded. There may be more than `completions`, because the Job does not count a pod
+      // that became surplus before it succeeded.
       for (const { status, metadata } of pods) if (status?.phase === 'Succeeded') succeeded.add(metadata!.uid!);
     },
     isSettled: has('Complete'),

@@ -36,7 +36,8 @@ export function jobController(context: ControllerContext): Runnable {
   // An orphaned pod that still has the tracking finalizer enqueues the key `NAMESPACE/`, which names no Job and
   // triggers `releaseOwnerless`.
   loop.watches<Pod>(resources.pods, ({ object }) => (controllerOf(object) ? [] : trackedFor(object)));
-  // Recheck orphaned pods when a Job stops adopting, because they may have kept their finalizer for that Job.
+  // When a Job is deleted or can no longer adopt pods, recheck the orphaned pods in its namespace: they may have kept
+  // their finalizer because that Job was about to adopt them.
   loop.watches<Job>(resources.jobs, ({ object, isGone }) =>
     isGone || !adopts(object) ? [`${object.metadata?.namespace}/`] : [],
   );
@@ -147,7 +148,10 @@ function adopts(job: Job): boolean {
   return !isEnded(job) && !isDeleting(job) && !isForeign(job);
 }
 
-/** Returns the key of the Job that must still count this pod, or `NAMESPACE/` if the pod has no owner. */
+/**
+ * Returns the key of the Job that must still count this pod, or `NAMESPACE/` if the pod has no controller. Returns no
+ * key if the pod lacks the tracking finalizer or its controller is not a Job.
+ */
 function trackedFor(pod: Pod): string[] {
   const owner = controllerOf(pod);
   if (!isTracked(pod) || (owner && (owner.kind !== 'Job' || !owner.apiVersion.startsWith('batch/')))) return [];

@@ -20,7 +20,10 @@ function wantedSize({ parallelism = 1, completions }: JobSpec, active: number, {
   return Math.max(0, Math.min(parallelism, completions - total.succeeded));
 }
 
-/** Returns the pods to delete, starting with those whose index is invalid, duplicated or already complete. */
+/**
+ * Returns the pods to delete, starting with those whose index is invalid, duplicated or already complete. In a
+ * suspended Job, every active pod is surplus.
+ */
 export function surplusPods(spec: JobSpec, active: readonly Pod[], tally: Tally): Pod[] {
   if (spec.suspend) return active.slice(0, burstReplicas);
   const seen = new Set<number | undefined>();
@@ -40,7 +43,7 @@ export function surplusPods(spec: JobSpec, active: readonly Pod[], tally: Tally)
 
 export interface NewPods {
   readonly pods: readonly NewPod[];
-  /** The time until the backoff of the next index expires, or 0 if no index is backing off. */
+  /** The time until the earliest backoff of an index expires, or 0 if no index is backing off. */
   readonly waitMs: number;
 }
 

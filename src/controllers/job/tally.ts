@@ -21,7 +21,8 @@ export interface Tally {
   readonly succeededIndexes: IndexSet;
   readonly failedIndexes: IndexSet;
   /**
-   * The last failed pod of each index. It keeps its finalizer until its replacement carries the index's failure count.
+   * With `backoffLimitPerIndex`, the last failed pod of each index that still needs a replacement. The pod keeps its
+   * finalizer until the replacement exists and carries the index's failure count.
    */
   readonly held: ReadonlyMap<number, Pod>;
   /** The totals, including finished pods that still have their finalizer. */

@@ -47,7 +47,8 @@ export function namespaceController(context: ControllerContext, options: Namespa
   const loop = new ControlLoop<Namespace>(context, { resource: resources.namespaces, kind: 'Namespace' });
   /** UIDs of finalized namespaces by name, kept until the cache shows their removal. */
   const finalized = new Map<string, string>();
-  // Watch the definitions, because all custom resources must be known before a namespace is declared empty.
+  // Watch the CustomResourceDefinitions, because all custom resources must be known before a namespace is declared
+  // empty.
   const definitions = loop.watches(customResourceDefinitions);
   for (const resource of options.watched)
     context.informers.of<TypedObject>(resource).addHandler({
@@ -92,7 +93,10 @@ export function namespaceController(context: ControllerContext, options: Namespa
     return plan.finalized ? undefined : { requeueAfterMs: retryMs };
   }
 
-  /** Updates the conditions first if another finalizer keeps the namespace, because no later reconcile does. */
+  /**
+   * Removes the `kubernetes` finalizer. If another finalizer keeps the namespace, writes the conditions first, because
+   * no later reconcile updates them.
+   */
   async function finalize(
     current: Namespace,
     next: Namespace,

@@ -32,8 +32,8 @@ export function nodeIpamController(context: ControllerContext, options: NodeIpam
   /** The assigned ranges by node UID, which the cache may not show yet. */
   const given = new Map<string, readonly string[]>();
   /**
-   * The free ranges of each family. Rebuilt only after an external change, so that a new node does not cost a scan of
-   * all nodes.
+   * The free ranges of each family. They are recomputed only when a node is deleted, another client assigns a range or
+   * `podCidr` changes, so that a new node does not cost a scan of all nodes.
    */
   let free: Iterator<string, undefined>[] | undefined;
   loop.watches<Node>(resources.nodes, ({ object, isGone }) => {

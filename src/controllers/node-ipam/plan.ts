@@ -37,15 +37,15 @@ export function isIPv6Range(cidr: string): boolean {
 }
 
 /**
- * Returns the lowest free range of length `nodeMaskSize` within `podCidr`, or undefined if all are taken. A taken range
- * of another length (from an earlier configuration) blocks every range that it overlaps. Ranges of the other family are
- * ignored.
+ * Returns the lowest free range with prefix length `nodeMaskSize` within `podCidr`, or undefined if all are taken. A
+ * taken range of another size (from an earlier configuration) blocks every range that it overlaps. Ranges of the other
+ * family are ignored.
  */
 export function nextRange(podCidr: string, nodeMaskSize: number, taken: Iterable<string>): string | undefined {
   return freeRanges(podCidr, nodeMaskSize, taken).next().value;
 }
 
-/** Yields all free ranges in ascending order. */
+/** Yields the free ranges among the first `maxSearched` ranges of `podCidr`, in ascending order. */
 export function* freeRanges(
   podCidr: string,
   nodeMaskSize: number,

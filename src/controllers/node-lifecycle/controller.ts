@@ -31,8 +31,8 @@ export interface NodeLifecycleOptions {
   /** How long a node may be silent before it is considered lost. Defaults to 10 s. */
   readonly graceMs?: number | undefined;
   /**
-   * Replaces the default toleration of unhealthy nodes (300 s), and caps other timed ones. If absent, the pods'
-   * tolerations apply.
+   * Replaces the default time (300 s) for which a pod tolerates the not-ready and unreachable taints, and caps other
+   * timed tolerations of those taints. If absent, the pods' tolerations apply unchanged.
    */
   readonly evictionMs?: number | undefined;
 }

@@ -57,7 +57,8 @@ export function nodeLeases(
   });
 
   /**
-   * Checks all suspect nodes with one list request, once per silence. If the request fails, no node is declared lost.
+   * Checks all suspect nodes with one list request. A node is not checked again until it has renewed its Lease. If the
+   * request fails, no node is declared lost.
    */
   async function confirm(nodes: readonly string[], { client, graceMs }: LiveLeases): Promise<void> {
     const sinceMs = clock.monotonicMs() - suspectShare * graceMs;

@@ -135,7 +135,8 @@ function rewritten(pod: Pod, nodeReady: string | undefined, hasCaughtUp: boolean
     const message = 'The node is unreachable.';
     return [{ pod, conditions: withReady(pod, { status: 'False', reason: lostReason, message, lastTransitionTime }) }];
   }
-  // Agents report only changes, so a pod that still has the NodeLost reason is as ready as before the node was lost.
+  // Mark the pod ready again. Agents report only changes, so a pod that still has the NodeLost reason is as ready as
+  // before the node was lost.
   if (nodeReady === 'True' && hasCaughtUp && isMarkedLost(pod) && !isDeleting(pod))
     return [{ pod, conditions: withReady(pod, { status: 'True', lastTransitionTime }) }];
   return [];

@@ -15,7 +15,7 @@ export const timersAnnotation = 'trimast.io/eviction-timers';
 
 /** One call of `advance` adds at most this much time, so that a frozen leader does not count its pause. */
 const maxStepMs = 2_500;
-/** A timer is saved when it has advanced by this long, or by this share of its time if that is more. */
+/** A timer is saved when it has advanced by `minUnsavedMs`, or by `unsavedShare` of its saved value if that is more. */
 const minUnsavedMs = 10_000;
 const unsavedShare = 0.05;
 

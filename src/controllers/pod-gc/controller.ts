@@ -74,8 +74,8 @@ export function podGcController(context: ControllerContext, options: PodGcOption
         if (!isFinished(pod)) await gone(noteDisruption(client, clock, pod, nodeIsGone, { phase: 'Failed' }));
       }
       if (!isOrphan && !(await isSurelyLeftBehind(pod))) return undefined;
-      // Mark the pod Failed, because a finalizer keeps it and its owner may be waiting for a final phase that no node
-      // will report.
+      // If a finalizer will keep the pod, mark it Failed, because its owner may be waiting for a final phase that no
+      // node will report.
       if (!isOrphan && !isFinished(pod) && pod.metadata?.finalizers?.length) await markFailed(pod);
       await remove(pod);
       return undefined;

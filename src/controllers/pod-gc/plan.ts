@@ -34,9 +34,9 @@ export function stopRequestedMs(pod: Pod): number | undefined {
 }
 
 /**
- * Returns the time by which a live agent has stopped the pod. Returns undefined until the pod has this controller's
- * DisruptionTarget condition and is being deleted. An agent starts the grace period when it learns of the deletion, so
- * an earlier `deletionTimestamp` is not enough.
+ * Returns the deadline for the agent to stop the pod. Returns undefined until the pod has this controller's
+ * DisruptionTarget condition and is being deleted. An agent starts the grace period only when it learns of the
+ * deletion, so the deadline is not based on `deletionTimestamp` alone.
  */
 export function stoppedByMs(pod: Pod): number | undefined {
   const requestedMs = stopRequestedMs(pod);

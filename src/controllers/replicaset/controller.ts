@@ -16,8 +16,8 @@ import { planReplicaSet, restMsOf, withFailure } from './plan.ts';
 
 const workers = 32;
 /**
- * The retry interval of a ReplicaSet that may not create pods yet. It is only a fallback: `CreateWindow` requeues the
- * ReplicaSet as soon as it may.
+ * The retry interval of a ReplicaSet that is not yet allowed to create pods. It is only a fallback: `CreateWindow`
+ * requeues the ReplicaSet as soon as creation is allowed.
  */
 const windowRetryMs = 10_000;
 
@@ -31,7 +31,10 @@ export function replicaSetController(context: ControllerContext, kind: ReplicaKi
   const control = new PodControl(pods, loop.recorder);
   const window = new CreateWindow(pods.informer, (key) => loop.wake([key]));
 
-  /** Returns the pods of all ReplicaSets with the same controller as `set`, or only its own pods if it has none. */
+  /**
+   * Returns the pods of all ReplicaSets with the same controller as `set`. If `set` has no controller, returns only its
+   * own pods.
+   */
   const related = (set: ReplicaSet): Pod[] => {
     const owner = controllerOf(set);
     const siblings = owner ? loop.objects.byIndex('controller', owner.uid) : [set];

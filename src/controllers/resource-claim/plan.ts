@@ -23,10 +23,7 @@ import { isFinished } from '../shared/pods.ts';
 /** On a claim created from a template, holds the claim's name within the pod's spec. */
 export const localNameAnnotation = 'resource.kubernetes.io/pod-claim-name';
 
-/**
- * The maximum length of a claim's `generateName`. It leaves space for the five random characters within the
- * 63-character limit.
- */
+/** The maximum length of a claim's `generateName`. With the five random characters, the name has at most 63. */
 const maxPrefixLength = 58;
 const maxLocalPart = 24;
 

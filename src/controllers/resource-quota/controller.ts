@@ -25,7 +25,8 @@ const resyncMs = 5 * 60_000;
 /** A short delay that batches bursts of deletions. */
 const settleMs = 50;
 /**
- * The delay after creations and updates. Those are already charged, unless they happened before the quota was known.
+ * The delay before usage is recalculated after an object is created or updated. It can be long, because such writes are
+ * already charged, unless they happened before the quota was known.
  */
 const lateMs = 5_000;
 /** The polling interval for quotas that count custom resources, which are not watched here. */
@@ -50,8 +51,8 @@ export function resourceQuotaController(context: ControllerContext, all: readonl
       if (!isDeepStrictEqual(quota.status?.hard, old.status?.hard)) loop.wake([quota], lateMs);
     },
   });
-  // By default, reconcile only quotas without a status. Most changes to the others affect only their status, and the
-  // handler above covers the rest.
+  // Every change enqueues a quota that has no status yet. Other quotas change mostly in their usage, and the handler
+  // above enqueues them when their spec or limits change.
   return loop.runs(workers, reconcile, { concerns: ({ status }) => status?.hard === undefined, whenSynced: follow });
 
   function follow(): void {
@@ -75,7 +76,7 @@ export function resourceQuotaController(context: ControllerContext, all: readonl
   async function reconcile({ metadata }: ResourceQuota): Promise<ReconcileResult | undefined> {
     const { namespace, name = '' } = metadata!;
     try {
-      // Use a list request, because this controller's stock service account may not get a single quota.
+      // Use a list request, because this controller's stock service account is not allowed to get a single quota.
       const selection = { namespace, fieldSelector: `metadata.name=${name}` };
       const quota = (await client.list<ResourceQuota>(quotas, selection)).items[0];
       if (!quota) return undefined;

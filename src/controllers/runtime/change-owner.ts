@@ -16,7 +16,9 @@ async function setOwners(
 }
 
 /**
- * @throws ApiError `Conflict` if the owner is being deleted or was replaced, in which case it must not adopt objects.
+ * Confirms with the API server that the owner may adopt objects.
+ *
+ * @throws ApiError `Conflict` if the owner is being deleted or was replaced, or `NotFound` if it is gone
  */
 export async function assertOwnerLives(
   client: ApiClient,

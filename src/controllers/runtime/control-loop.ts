@@ -184,7 +184,10 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
     return { run };
   }
 
-  /** Writes the status if it differs or `annotations` are given. Succeeds if the object no longer exists. */
+  /**
+   * Writes the status if it differs or `annotations` are given. While the object's reconciles fail, a change to only
+   * the status messages is written at most once per `rewordMs`. Succeeds if the object no longer exists.
+   */
   async writeStatus(object: T, status: T['status'], annotations?: Readonly<Record<string, string>>): Promise<void> {
     const key = keyOf(object);
     if (!annotations && this.#kept.isKept(key, status, object.status)) return;

@@ -1,5 +1,6 @@
 /**
- * Polls the CA bundle that API clients trust, for controllers that copy it into objects. It can be rotated at runtime.
+ * Polls the CA bundle that API clients trust, for controllers that copy it into objects. The CA can be rotated at
+ * runtime.
  */
 import type { ControllerContext } from '../runtime/context.ts';
 

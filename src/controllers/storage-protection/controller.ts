@@ -46,7 +46,8 @@ export function storageProtectionController(context: ControllerContext): Runnabl
   const attachments = volumeLoop.watches<VolumeAttachment>(resources.volumeAttachments, ({ object }) => [
     object.spec.source.persistentVolumeName,
   ]);
-  // An attacher adds its finalizer before it attaches, and needs the volume's handle to detach.
+  // Index the attachments that have a finalizer, because their volume must be kept: an attacher adds its finalizer
+  // before it attaches, and needs the volume's handle to detach.
   attachments.addIndexer('heldVolume', ({ metadata, spec }) =>
     metadata?.finalizers?.length ? [spec.source.persistentVolumeName ?? ''] : [],
   );
