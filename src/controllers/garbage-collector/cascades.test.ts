@@ -25,7 +25,7 @@ it('deletes namespaced dependents of a cluster-scoped owner, and only when it is
   expect(await t.read(secrets, 'other/dependent')).toBeUndefined();
 });
 
-it('keeps a dependent that has a second owner, without blocking the deletion of the first', async () => {
+it('keeps a dependent that has a second owner, and finishes the foreground deletion of the first owner', async () => {
   const t = await started();
   const leaving = referenceTo(await t.create(configMaps, 'default/leaving'));
   const staying = referenceTo(await t.create(things, 'default/staying'));
@@ -36,7 +36,7 @@ it('keeps a dependent that has a second owner, without blocking the deletion of 
 });
 
 it.each([true, false])(
-  'waits for a dependent with a finalizer only if blockOwnerDeletion is true: %s',
+  'a foreground deletion waits for a dependent with a finalizer only if it blocks (blockOwnerDeletion: %s)',
   async (blocks) => {
     const t = await started();
     const owner = { ...referenceTo(await t.create(things, 'default/owner')), blockOwnerDeletion: blocks };
@@ -82,7 +82,7 @@ it('deletes the dependents of custom resources whose definition is deleted', asy
   await poll(() => t.read(secrets, 'default/dependent')).toBeUndefined();
 });
 
-it("rechecks a dependent when its owner's kind is installed", async () => {
+it("deletes a dependent with a missing owner only after the owner's kind is installed", async () => {
   const t = await started();
   await t.client.delete(customResourceDefinitions, { name: 'things.example.com' });
   await poll(() => t.read(customResourceDefinitions, 'things.example.com')).toBeUndefined();
@@ -93,7 +93,7 @@ it("rechecks a dependent when its owner's kind is installed", async () => {
   await poll(() => t.read(secrets, 'default/dependent')).toBeUndefined();
 });
 
-it('deletes the dependent of an owner that was deleted before its cache synced', async () => {
+it("deletes the dependent of an owner that was deleted before the cache of the owner's kind synced", async () => {
   const t = await setUp(true);
   const late = Promise.withResolvers<void>();
   t.faults.gate = ({ resource }) => (resource === 'things' ? late.promise : undefined);

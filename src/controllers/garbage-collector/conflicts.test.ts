@@ -42,7 +42,7 @@ describe.each([
   );
 });
 
-it('reports why it deletes an object whose owner is in another namespace', async () => {
+it('records a warning for an object whose owner is in another namespace', async () => {
   const t = await setUp(true);
   const owner = referenceTo(await t.create(configMaps, 'default/owner'));
   t.start();
@@ -52,7 +52,7 @@ it('reports why it deletes an object whose owner is in another namespace', async
   await poll(t.warnings).toMatch(/^OwnerRefInvalidNamespace: .*ConfigMap "owner".*namespace "other"/);
 });
 
-it('keeps an object with many owners of unknown kinds, and removes only its absent owner', async () => {
+it('keeps an object with many owners of unknown kinds, and removes only the reference to its absent owner', async () => {
   const t = await setUp(true);
   const reference = (apiVersion: string, kind: string): OwnerReference => ({ apiVersion, kind, name: 'x', uid: kind });
   const unknown = Array.from({ length: 40 }, (_, index) => reference('unknown.example.com/v1', `Kind${index}`));
@@ -69,7 +69,7 @@ it.each([
   ['the foreground finalizer and no policy', ['foregroundDeletion'], {}, false],
   ['the foreground finalizer and the policy Orphan', ['foregroundDeletion'], { propagationPolicy: 'Orphan' }, true],
 ] as const)(
-  'deletes a ReplicationController with %s, and keeps its dependent or not',
+  'applies the right propagation policy to the dependent of a ReplicationController deleted with %s',
   async (_, finalizers, options, isKept) => {
     const t = await setUp(true);
     const controllers = { group: '', version: 'v1', resource: 'replicationcontrollers' };

@@ -78,7 +78,7 @@ describe('GarbageCollector', () => {
     expect(left()).toEqual([1, 1, 2]);
   });
 
-  it('confirms with the API server that an owner is absent before deleting', async () => {
+  it('keeps an object whose owner exists on the API server but is not cached yet', async () => {
     start();
     await h.client.idle();
     h.client.holdWatches(resources.deployments);

@@ -10,7 +10,7 @@ import { GarbageCollector } from './controller.ts';
 
 const autoscalers = { group: 'autoscaling', version: 'v2', resource: 'horizontalpodautoscalers' };
 
-it('resolves a reference in any served version, and keeps a dependent that names an unserved one', async () => {
+it('resolves a reference in a served version other than the watched one, and keeps a dependent that names an unserved version', async () => {
   const { client } = await createTestApi();
   const key = { namespace: 'default', name: 'web' };
   const owner = await client.create<KubernetesObject>(autoscalers, {

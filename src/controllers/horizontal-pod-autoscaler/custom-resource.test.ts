@@ -45,7 +45,7 @@ async function serveThings(client: ApiClient): Promise<void> {
   await client.update(customResourceDefinitions, { ...defined, status: established } as never, 'status');
 }
 
-it('scales custom resources to zero and back', async () => {
+it('scales a custom resource to zero and back, and writes the status only when it changes', async () => {
   const { client } = await createTestApi();
   await serveThings(client);
   const show = async (count: number) => {

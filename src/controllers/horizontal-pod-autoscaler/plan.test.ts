@@ -72,7 +72,7 @@ describe('CPU with a target utilization of 50%', () => {
     expect(rescale?.reason).toBe('cpu resource utilization (percentage of request) above target');
   });
 
-  it('requires requests on every container or at the pod level', () => {
+  it('computes utilization only if the containers or the pod itself have a CPU request', () => {
     const silent = podsOf(2, (pod) => delete pod.spec!.containers[0]!.resources);
     const plan = planAutoscaler(viewOf(2, { selection: { pods: silent }, readings: [used(900, 900)] }));
     expect(condition(plan, 'ScalingActive')).toMatchObject({
@@ -325,7 +325,7 @@ describe('status', () => {
   });
 });
 
-it('planning is deterministic and respects limits and policies for random inputs', () => {
+it('planning is deterministic and respects replica limits and scaling policies for random inputs', () => {
   for (let seed = 1; seed <= 40; seed++) {
     const random = new Prng(seed);
     const minReplicas = random.integer(0, 5);

@@ -31,7 +31,7 @@ it.each([
   ['tier', 'ad'],
   ['app!=web', 'cd'],
   ['app=none', ''],
-])('%s selects "%s"', (selector, names) => {
+])('the selector %s selects the pods "%s"', (selector, names) => {
   expect(select(selector).map(namesOf)).toEqual([names]);
 });
 

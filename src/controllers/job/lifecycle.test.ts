@@ -62,7 +62,7 @@ it('counts no failure for pods that a suspension stops, and resumes under anothe
   expect([(await t.status())?.failed, await t.conditions()]).toEqual([undefined, []]);
 });
 
-it('scales its pods down and up with parallelism, without counting failures', async () => {
+it("scales a Job's pods down and up when parallelism changes, without counting failures", async () => {
   const t = await setUp({ parallelism: 4, backoffLimit: 0 });
   for (const parallelism of [4, 1, 3]) {
     await t.change({ parallelism });
@@ -117,7 +117,7 @@ it('removes all tracking finalizers once backoffLimit is exceeded, and sets Fail
   await poll(t.conditions).toContain('Failed');
 });
 
-it('starts a recreated Job immediately, and removes the tracking finalizer from the pods of its predecessor', async () => {
+it('starts a recreated Job, and removes the tracking finalizer from the pods of the deleted Job', async () => {
   const t = await setUp({});
   await poll(t.status).toMatchObject({ active: 1 });
   t.stop();

@@ -73,7 +73,7 @@ it('keeps the finalizer on the pod of a Job that the cache does not show yet', a
 it.each([
   ['a CronJob', { ...earlier, kind: 'CronJob' }],
   ['a Job of another API group', { ...earlier, apiVersion: 'batch.example.com/v1' }],
-])('leaves the finalizer to the controller of %s', async (_, owner) => {
+])('keeps the finalizer on a pod that is owned by %s', async (_, owner) => {
   addPod(owner);
   start();
   expect(await isPodTracked()).toBe(true);

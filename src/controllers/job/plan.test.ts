@@ -99,7 +99,7 @@ describe('planJob', () => {
     expect(types(jobOf({ activeDeadlineSeconds: 60, suspend: true }))).toEqual(['Suspended JobSuspended']);
   });
 
-  it('applies the pod failure policy', () => {
+  it('applies the FailJob and Ignore actions of the pod failure policy', () => {
     const onExitCodes = { operator: 'In', values: [42] };
     const rule = (action: string) => ({
       podReplacementPolicy: 'Failed',
@@ -134,7 +134,7 @@ describe('planJob', () => {
 describe('planJob for indexed Jobs', () => {
   const indexed = { completionMode: 'Indexed', completions: 4, parallelism: 4 };
 
-  it('runs each index once', () => {
+  it('creates pods only for indexes that are neither running nor complete, and deletes a duplicate pod of an index', () => {
     const result = plan(jobOf(indexed), pod('Succeeded', { index: 1 }), pod('Running', { index: 2 }));
     expect(result.create.map(({ index }) => index)).toEqual([0, 3]);
     expect(result.status).toMatchObject({ succeeded: 1, completedIndexes: '1' });
@@ -158,7 +158,7 @@ describe('planJob for indexed Jobs', () => {
     ]);
   });
 
-  it('succeeds early by its success policy, and deletes the remaining pods', () => {
+  it('sets SuccessCriteriaMet as soon as the success policy is met, and deletes the remaining pods', () => {
     const successPolicy = { rules: [{ succeededIndexes: '0,2-3', succeededCount: 2 }] };
     const running = pod('Running', { index: 3 });
     const pods = [pod('Succeeded', { index: 0 }), pod('Succeeded', { index: 2 }), running];

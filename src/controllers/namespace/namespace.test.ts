@@ -158,7 +158,7 @@ it('says "at least" in the conditions if it has counted only the first page of o
   expect(condition('NamespaceFinalizersRemaining')).toContain('example.com/hold in at least 100 resource instances');
 });
 
-it('finalizes a namespace that has another finalizer without PATCH, which its stock role does not allow', async () => {
+it("finalizes a namespace that has another finalizer without using PATCH, which the controller's stock role does not allow", async () => {
   h.client.change<Namespace>(resources.namespaces, { name: 'team' }, (team) => {
     team.spec = { finalizers: ['kubernetes', 'example.com/audit'] };
   });

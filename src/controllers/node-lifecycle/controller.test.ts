@@ -42,7 +42,7 @@ beforeEach(() => {
 });
 afterEach(() => h.stop());
 
-it('replaces the pods of a dead worker, and removes the taints when it returns', async () => {
+it("replaces the pod of a dead worker, and removes the worker's taints when it returns", async () => {
   const set = h.client.seed(resources.replicaSets, replicaSetOf('rs', 1));
   const tolerations = [{ operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 300 }];
   const victim = podOf({ name: 'victim', owner: set, node: 'n1', readySinceMs: 0 });
@@ -119,7 +119,7 @@ it('does not mark a node lost again if it returned after the last heartbeat poll
   expect(written).toEqual([]);
 });
 
-it('does not mark a node lost based on a query sent before its return', async () => {
+it('does not mark a node lost based on a heartbeat query that was sent before the node returned', async () => {
   await pass(1_000, 'n1', 'n2');
   await pass(7_000, 'n2');
   const held: (() => void)[] = [];

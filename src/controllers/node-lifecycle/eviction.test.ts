@@ -225,7 +225,7 @@ describe('lost nodes', () => {
     expect(evicted()).toHaveLength(2);
   });
 
-  it('lose their pods when an administrator declares them out of service, although evictions are paused', async () => {
+  it('lose a pod that does not tolerate the out-of-service taint, although evictions are paused', async () => {
     lose(...addNodes(4, 30).slice(1));
     addPod('db', 'n1', { ...forSeconds(30), key: 'node.kubernetes.io/unreachable' });
     lead();
@@ -237,7 +237,7 @@ describe('lost nodes', () => {
     expect(evicted()).toEqual(['db']);
   });
 
-  it('keep pods with the default toleration for evictionMs', async () => {
+  it('keep a pod that has the default toleration until evictionMs has passed', async () => {
     addNodes(2, 300);
     addPod('impatient', 'n1', forSeconds(20));
     lose('n1');
@@ -258,7 +258,7 @@ describe('a NoExecute taint without timeAdded', () => {
     setTaints('n0', repair);
   });
 
-  it('counts from when it was first seen', async () => {
+  it('counts toleration time from when the controller first saw the taint', async () => {
     await pass(28);
     expect(evicted()).toEqual([]);
     await pass(5);
@@ -284,7 +284,7 @@ describe('a NoExecute taint without timeAdded', () => {
     expect(evicted()).toEqual(['n0', 'late']);
   });
 
-  it('evicts a pod as soon as it does not, or no longer, tolerate one of several taints', async () => {
+  it('evicts a pod that does not tolerate a second taint, or whose toleration of that taint expires', async () => {
     const other = { key: 'other', effect: 'NoExecute' };
     addPod('partly', 'n0', { key: 'repair', operator: 'Exists' });
     addPod('briefly', 'n0', { key: 'repair', operator: 'Exists' }, { ...forSeconds(5), key: 'other' });
@@ -296,7 +296,7 @@ describe('a NoExecute taint without timeAdded', () => {
     expect(evicted()).toEqual(['partly', 'briefly']);
   });
 
-  it('does not evict a replacement pod that has the same name as the due pod', async () => {
+  it('does not evict a replacement pod that has the same name as the pod that is due for eviction', async () => {
     await pass(25);
     client.holdWatches(resources.pods);
     const key = { namespace: 'default', name: 'n0' };
@@ -405,15 +405,18 @@ describe('a pod that meets a NoExecute taint', () => {
     ['has its toleration extended', 'n0', [forSeconds(5)], { tolerations: [forSeconds(600)] }, []],
     ['tolerates it for longer than a date can express', 'n0', [forSeconds(2 ** 62)], {}, []],
     ['tolerates only the effect NoSchedule', 'n0', [{ operator: 'Exists', effect: 'NoSchedule' }], {}, ['guest']],
-  ])('is evicted or kept if it %s', async (_, node, tolerations, later, expected) => {
-    addPod('guest', node, ...tolerations);
-    setTaints('n0', repair);
-    lead();
-    await pass(2);
-    change(later);
-    await pass(8);
-    expect(evicted()).toEqual(expected);
-  });
+  ])(
+    'is evicted only if it is on the node and does not tolerate the taint long enough: it %s',
+    async (_, node, tolerations, later, expected) => {
+      addPod('guest', node, ...tolerations);
+      setTaints('n0', repair);
+      lead();
+      await pass(2);
+      change(later);
+      await pass(8);
+      expect(evicted()).toEqual(expected);
+    },
+  );
 
   it('is evicted when its Node is created later', async () => {
     addPod('guest', 'new');
@@ -453,7 +456,7 @@ describe('the readiness of a pod on a lost node', () => {
     lead();
   });
 
-  it('becomes False after a failed write', async () => {
+  it('becomes False on a retry if the first write fails', async () => {
     client.intercept = ({ verb, resource }) => {
       if (verb === 'patch' && resource.resource === 'pods') throw new ApiError('InternalError', 'no quorum');
     };

@@ -85,7 +85,7 @@ it('detects a dead node after five minutes even while other nodes keep flapping'
   expect([...new Leader(100).run(400_000, flapping).lostAtMs]).toEqual([[0, 321_000]]);
 });
 
-it('detects mass silence in time when heartbeats are a whole grace period apart', () => {
+it('declares no node lost too early when all nodes fall silent and their heartbeats were a whole grace period apart', () => {
   const liveness = new Liveness(10_000);
   const nodes = Array.from({ length: 1_000 }, (_, index) => `node-${index}`);
   // The nodes' heartbeats are due one after the other, and none arrives.

@@ -86,19 +86,22 @@ describe('planNode', () => {
     ['MemoryPressure', 'memory-pressure'],
     ['DiskPressure', 'disk-pressure'],
     ['PIDPressure', 'pid-pressure'],
-  ])("follows %s with a NoSchedule taint, and keeps a user's NoExecute taint of that key", (type, name) => {
-    const key = `node.kubernetes.io/${name}`;
-    const manual = { key, effect: 'NoExecute' };
-    const nodeWith = (status: string, taints: Taint[]) => {
-      const conditions = [...nodeOf('n').status!.conditions!, { type, status }];
-      return { ...nodeOf('n'), spec: { taints }, status: { conditions } };
-    };
-    const { taints } = plan(nodeWith('True', [manual]));
-    expect(taints).toMatchObject([manual, { key, effect: 'NoSchedule' }]);
-    expect(plan(nodeWith('False', taints!)).taints).toEqual([manual]);
-  });
+  ])(
+    "adds and removes a NoSchedule taint as %s changes, and keeps a user's NoExecute taint with the same key",
+    (type, name) => {
+      const key = `node.kubernetes.io/${name}`;
+      const manual = { key, effect: 'NoExecute' };
+      const nodeWith = (status: string, taints: Taint[]) => {
+        const conditions = [...nodeOf('n').status!.conditions!, { type, status }];
+        return { ...nodeOf('n'), spec: { taints }, status: { conditions } };
+      };
+      const { taints } = plan(nodeWith('True', [manual]));
+      expect(taints).toMatchObject([manual, { key, effect: 'NoSchedule' }]);
+      expect(plan(nodeWith('False', taints!)).taints).toEqual([manual]);
+    },
+  );
 
-  it('marks a node that never reported Unknown only after the grace period', () => {
+  it('sets the conditions of a node that never reported its status to Unknown only after the grace period', () => {
     const bare = { ...nodeOf('n'), status: {} };
     expect(plan(bare, graceMs).conditions).toBeUndefined();
     const { conditions, isLost } = plan(bare, graceMs + 1);

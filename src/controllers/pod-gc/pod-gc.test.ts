@@ -80,7 +80,7 @@ it('waits for the whole grace period of a pod on a deleted node', async () => {
   await expectTerminatingFor(340);
 });
 
-it('waits for the grace period of an overdue pod, because the agent may have learned of its deletion late', async () => {
+it('waits a full grace period for a pod whose deletionTimestamp has passed, because the agent may have learned of the deletion late', async () => {
   clock.advance(600_000);
   h.client.seed(resources.nodes, nodeOf('n1'));
   h.client.seed(resources.pods, podOf({ name: 'db-0', node: 'n1', deleting: true }));
@@ -170,7 +170,7 @@ it('removes terminating pods from an out-of-service node, but not from a silent 
   expect(names()).toEqual(['deleted-silent', 'deleted-back', 'wanted-off']);
 });
 
-it('trusts the API server over a stale node cache', async () => {
+it('keeps a pod whose Node exists on the API server but is not cached yet', async () => {
   await h.client.idle();
   h.client.holdWatches(resources.nodes);
   h.client.seed(resources.nodes, nodeOf('new'));
@@ -235,7 +235,7 @@ function finishDatabase(): void {
   });
 }
 
-it('keeps a pod that finishes after its Node was deleted until its deadline, also under a new leader', async () => {
+it("keeps a pod that finishes after its Node was deleted until the agent's time to stop it expires, also under a new leader", async () => {
   await deleteLiveNode('True');
   finishDatabase();
   await h.client.idle();
@@ -251,13 +251,16 @@ it('keeps a pod that finishes after its Node was deleted until its deadline, als
 it.each<['True' | 'Unknown', string[]]>([
   ['True', ['db-0']],
   ['Unknown', []],
-])('keeps a finished, terminating pod of a Node deleted with Ready=%s unless it was lost', async (ready, expected) => {
-  h.client.seed(resources.nodes, nodeOf('n1', ready));
-  h.client.seed(resources.pods, podOf({ name: 'db-0', node: 'n1', phase: 'Succeeded', deleting: true }));
-  await h.client.idle();
-  h.client.remove(resources.nodes, { name: 'n1' });
-  await h.client.idle(40);
-  expect(names()).toEqual(expected);
-  clock.advance(70_000);
-  await h.client.until(() => names().length === 0);
-});
+])(
+  'waits before removing a finished, terminating pod of a deleted Node only if the node was not lost (Ready=%s)',
+  async (ready, expected) => {
+    h.client.seed(resources.nodes, nodeOf('n1', ready));
+    h.client.seed(resources.pods, podOf({ name: 'db-0', node: 'n1', phase: 'Succeeded', deleting: true }));
+    await h.client.idle();
+    h.client.remove(resources.nodes, { name: 'n1' });
+    await h.client.idle(40);
+    expect(names()).toEqual(expected);
+    clock.advance(70_000);
+    await h.client.until(() => names().length === 0);
+  },
+);

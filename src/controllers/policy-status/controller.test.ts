@@ -10,7 +10,7 @@ afterEach(() => h.stop());
 
 const policies = { group: 'admissionregistration.k8s.io', version: 'v1', resource: 'validatingadmissionpolicies' };
 
-test('a policy is checked against a CRD that is created after it', async () => {
+test('a policy is type-checked against a CRD that is created after the policy', async () => {
   void policyStatusController(h.context).run();
   const resourceRules = [{ apiGroups: ['example.com'], apiVersions: ['v1'], resources: ['things'] }];
   const expressions = ['object.size > 1', "object.metadata.labels.a == 'b'", 'object.free.x', 'object.colour == 1'];

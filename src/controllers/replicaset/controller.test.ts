@@ -38,7 +38,7 @@ describe('replicaSetController', () => {
     expect(pods()).toHaveLength(3);
   });
 
-  it('creates no more pods once the namespace is terminating', async () => {
+  it('stops trying to create pods after one is rejected because the namespace is terminating', async () => {
     const metadata = { name: 'default' };
     await h.client.create(resources.namespaces, { apiVersion: 'v1', kind: 'Namespace', metadata });
     start();
@@ -67,7 +67,7 @@ describe('replicaSetController', () => {
     await h.client.until(() => creates() === 3_003);
   });
 
-  it('does not create twice while its cache is behind', async () => {
+  it('does not create the same pods twice while its pod cache is behind', async () => {
     start();
     await h.client.idle();
     h.client.holdWatches(resources.pods);
@@ -96,7 +96,7 @@ describe('replicaSetController', () => {
     await h.client.until(() => status()?.replicas === 100 && status()?.conditions === undefined);
   });
 
-  it('adopts a new orphan, and replaces a pod whose label is removed', async () => {
+  it('adopts a matching orphan, and releases and replaces a pod whose label no longer matches', async () => {
     h.client.seed(resources.pods, podOf({ name: 'orphan' }));
     start();
     await h.client.create(resources.replicaSets, replicaSetOf('rs', 1));

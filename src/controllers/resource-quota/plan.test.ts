@@ -61,7 +61,7 @@ test('a terminating pod stops counting after its grace period', () => {
   expect([used(end), used(end + 30_001)]).toEqual([{ pods: '1' }, { pods: '0' }]);
 });
 
-test('scopes exclude other pods, and quantities compare equal in any notation', () => {
+test('a scoped quota counts only the pods in its scope, and equal quantities in different notations compare equal', () => {
   const hard = { pods: '5' };
   const objects = [pod({}), pod({ cpu: '1' })];
   const planned = planStatus(quota({ hard, scopes: ['BestEffort'] }), [{ resource: pods, objects }], 0);

@@ -61,15 +61,18 @@ it.each([
   ['Delete', 'Retain', ['db', 'db']],
   ['Retain', 'Delete', ['', 'db-1']],
   ['Delete', 'Delete', ['db', 'db-1']],
-])('with whenDeleted %s and whenScaled %s, a scale-down leaves the owners %j', async (deleted, scaled, expected) => {
-  await create(policy(deleted, scaled));
-  await change({ replicas: 1 });
-  expect(owners()).toEqual(expected);
-  await change(policy('Retain', 'Retain'));
-  expect(owners()).toEqual(['', '']);
-});
+])(
+  'with whenDeleted %s and whenScaled %s, the claims have the owners %j after a scale-down',
+  async (deleted, scaled, expected) => {
+    await create(policy(deleted, scaled));
+    await change({ replicas: 1 });
+    expect(owners()).toEqual(expected);
+    await change(policy('Retain', 'Retain'));
+    expect(owners()).toEqual(['', '']);
+  },
+);
 
-it('keeps the claim when a scale-down is undone before the pod is gone, even with a stale claim cache', async () => {
+it('leaves the claim without an owner when a scale-down is undone before the pod is gone, even with a stale claim cache', async () => {
   await create(policy('Retain', 'Delete'));
   h.client.holdWatches(claims);
   await change({ replicas: 1 });
@@ -92,7 +95,7 @@ it('sets the owner on the claims of an adopted pod', async () => {
   expect(owners()).toEqual(['db']);
 });
 
-it('removes its owner reference from a claim that has another controller', async () => {
+it("removes the StatefulSet's owner reference from a claim that has another controller", async () => {
   const operator: OwnerReference = {
     apiVersion: 'example.com/v1',
     kind: 'Db',
@@ -144,7 +147,7 @@ it('does not take a claim from an unrelated pod with a similar name', async () =
   expect(owners()).toEqual(['db-restore']);
 });
 
-it('does not restore its owner reference on claims after an orphaning deletion has removed it', async () => {
+it("does not restore the StatefulSet's owner reference on a claim after an orphaning deletion has removed it", async () => {
   await create({ replicas: 1, ...policy('Delete', 'Retain') });
   h.client.holdWatches(resources.statefulSets);
   await h.client.delete(resources.statefulSets, key, { propagationPolicy: 'Orphan' });
@@ -153,7 +156,7 @@ it('does not restore its owner reference on claims after an orphaning deletion h
   expect(owners()).toEqual(['']);
 });
 
-it('deletes neither pod nor claim for a scale-down that was undone while the cache is stale', async () => {
+it('deletes no pod for a scale-down that was undone while the StatefulSet cache is stale', async () => {
   await create(policy('Retain', 'Delete'));
   // The user scales up again just after the controller has written the status.
   h.client.intercept = ({ subresource, resource }) => {

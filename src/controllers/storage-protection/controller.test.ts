@@ -52,7 +52,7 @@ it.each<[string, Pod, boolean]>([
   ['the pod whose ephemeral volume it is', user(ephemeral), true],
   ['the stopped pod whose ephemeral volume it is', user(ephemeral, { node: 'a' }, stopped), false],
   ['a later pod with an ephemeral volume of that name', user(ephemeral, { node: 'a' }, { uid: 'later' }), false],
-])('decides whether to keep a deleted claim given %s missing from the cache', async (_, pod, isKept) => {
+])('decides whether to keep a deleted claim when the pod cache lacks %s', async (_, pod, isKept) => {
   await freezeCache(h, pods);
   h.client.seed(pods, pod);
   seedDeletedClaim();
@@ -114,12 +114,15 @@ it.each([
   ['Released', undefined, false],
   ['Available', 'claim', true],
   ['Available', 'another', false],
-])('decides whether to keep a deleted volume in phase %s, named by a claim with UID %s', async (phase, uid, isKept) => {
-  if (uid) h.client.seed<PersistentVolumeClaim>(claims, { metadata: { ...key, uid }, spec: { volumeName: 'disk' } });
-  seedDeletedVolume(phase);
-  await run();
-  expect(h.client.all(volumes)).toHaveLength(Number(isKept));
-});
+])(
+  'decides whether to keep a deleted volume in phase %s (UID of the claim that names it: %s)',
+  async (phase, uid, isKept) => {
+    if (uid) h.client.seed<PersistentVolumeClaim>(claims, { metadata: { ...key, uid }, spec: { volumeName: 'disk' } });
+    seedDeletedVolume(phase);
+    await run();
+    expect(h.client.all(volumes)).toHaveLength(Number(isKept));
+  },
+);
 
 it('keeps a deleted volume until it is detached, because detaching needs its handle', async () => {
   const metadata = { name: 'link', finalizers: ['external-attacher/disks'] };

@@ -46,7 +46,7 @@ it('an ephemeral volume uses only the claim that its pod owns', async () => {
   expect((await after(0))[0]?.status).toBe('False');
 });
 
-it('backfills the condition on existing claims at 20 per second', async () => {
+it('adds the Unused condition to existing claims at a rate of 20 per second', async () => {
   const { after } = start(Array(50).fill('Bound'));
   expect((await after(999)).filter(Boolean)).toHaveLength(20);
   expect((await after(2_000)).filter(Boolean)).toHaveLength(50);

@@ -92,7 +92,7 @@ async function setUp(count: number) {
   };
 }
 
-it('rewrites every page, changes nothing else, and drops the old stored version', async () => {
+it('rewrites the objects of every list page without changing their content, and drops the old version from storedVersions', async () => {
   const { client, lead, migrate, state, storedAs, definition } = await setUp(pageSize + 5);
   const before = await client.get(things, keyAt(0));
   expect([storedAs(), await definition()]).toEqual([['example.com/v1'], ['v1,v2', undefined]]);
@@ -163,7 +163,7 @@ it('keeps storedVersions when the definition changes during the migration', asyn
   expect(await definition()).toEqual(['v1,v2', 'MigrationSucceeded']);
 });
 
-it('clears the condition of the definition when a running migration is deleted', async () => {
+it("sets the definition's condition to MigrationFailed when a running migration is deleted", async () => {
   const { client, lead, migrate, state, definition } = await setUp(1);
   lead({ rewrite: () => Promise.reject(new ApiError('InternalError', 'webhook down')) });
   await migrate();
@@ -172,7 +172,7 @@ it('clears the condition of the definition when a running migration is deleted',
   await expect.poll(definition, patiently).toEqual(['v1,v2', 'MigrationFailed']);
 });
 
-it('refuses an unserved storage version and an unknown resource, and accepts a built-in one', async () => {
+it('fails a migration if the storage version is not served or the resource is unknown, and migrates a built-in resource', async () => {
   const { lead, migrate, state, storeAs, storedAs } = await setUp(1);
   await storeAs('v2', false);
   const clock: Clock = Object.create(systemClock, { nowMs: { value: () => Date.now() + 61_000 } });
