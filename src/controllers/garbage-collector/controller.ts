@@ -181,7 +181,7 @@ export class GarbageCollector {
     const [owner] = this.#graph.informers.get(resource)?.byIndex('uid', reference.uid) ?? [];
     if (!owner || owner.metadata?.namespace === namespace) return;
     const message =
-      `The owner ${reference.kind} "${reference.name}" is not in namespace "${namespace}", and counts as deleted. ` +
+      `The owner ${reference.kind} "${reference.name}" is not in namespace "${namespace}", so it is treated as deleted. ` +
       'Remove metadata.ownerReferences when you copy an object to another namespace.';
     this.#recorder.record(dependent, 'Warning', 'OwnerRefInvalidNamespace', message);
   }
@@ -214,8 +214,8 @@ export class GarbageCollector {
   /** Records a warning and throws, so that the queue retries with backoff. */
   #refuse(owner: TypedObject, unreadable: readonly string[]): never {
     const message =
-      'The deletion waits, because dependents may exist among resources that cannot be read. ' +
-      `Repair these, or remove the finalizer: ${unreadable.join(', ')}`;
+      'The deletion is waiting because resources that may contain dependents cannot be read. ' +
+      `Fix these errors, or remove the orphan or foregroundDeletion finalizer. Errors: ${unreadable.join(', ')}`;
     if (!this.#context.signal.aborted) this.#recorder.record(owner, 'Warning', 'DeletionWaiting', message);
     throw new Error(message);
   }
@@ -234,7 +234,7 @@ export class GarbageCollector {
       return 'unknown';
     }
     if (resource.namespaced && namespace === undefined) {
-      const message = `A cluster-scoped object cannot be owned by the namespaced ${kind} "${name}", and is not collected`;
+      const message = `This cluster-scoped object cannot be owned by the namespaced ${kind} "${name}", so it is not garbage collected`;
       this.#recorder.record(dependent, 'Warning', 'OwnerRefInvalidNamespace', message);
       return 'unknown';
     }

@@ -25,7 +25,7 @@ const computations = metrics.counter({
 });
 const computationDurations = metrics.histogram({
   name: `${prefix}metric_computation_duration_seconds`,
-  help: 'Time to get one metric and compute a size from it.',
+  help: "Time to read an autoscaler's metrics and compute the replica count, observed once per metric.",
   labels: [...labels, 'metric_type'],
   buckets,
 });

@@ -115,7 +115,7 @@ function planByMetrics(view: AutoscalerView, past: Past): AutoscalerPlan {
   const running = scale.status?.replicas ?? 0;
   const target = { autoscaler, current, running, pods: selection.pods, nowMs };
   const answers = metrics.map((metric, index) => {
-    const reading = view.readings[index] ?? { problem: 'it was not read' };
+    const reading = view.readings[index] ?? { problem: 'the metric was not read' };
     return propose(metric, reading, target);
   });
   const refusals = answers.filter(isRefusal);
@@ -130,7 +130,7 @@ function planByMetrics(view: AutoscalerView, past: Past): AutoscalerPlan {
   // An unreadable metric might recommend more replicas, so incomplete metrics may only scale up.
   if (!highest || (first && highest.replicas < current)) {
     const count = `${refusals.length} invalid out of ${metrics.length}`;
-    const error = `invalid metrics (${count}), first error is: ${first?.error ?? 'there are none'}`;
+    const error = `invalid metrics (${count}), first error is: ${first?.error ?? 'the autoscaler has no metrics'}`;
     const reason = first?.reason ?? 'InvalidMetricSourceType';
     const message = `the HPA was unable to compute the replica count: ${first?.message ?? 'there are no metrics'}`;
     return { ...refuse([...warnings, failedCompute(error)], { reason, message }, currentMetrics), proposed };

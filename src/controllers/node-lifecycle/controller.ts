@@ -53,11 +53,11 @@ const paceEvents = {
   paused: {
     reason: 'EvictionsPaused',
     message:
-      'Evictions from this node are paused, because too many nodes in its zone or in the cluster are unhealthy. The not-ready and unreachable tolerations of its pods restart afterwards.',
+      'Evictions from this node are paused, because too many nodes in its zone or in the cluster are unhealthy. When evictions resume, the tolerationSeconds of its pods for the not-ready and unreachable taints count from zero again.',
   },
   slowed: {
     reason: 'EvictionsSlowed',
-    message: `Most nodes in this node's zone are unhealthy, so evictions start on only one of them every ${slowedIntervalMs / 1000} s.`,
+    message: `Most nodes in this node's zone are unhealthy, so evictions start on only one unhealthy node every ${slowedIntervalMs / 1000} s.`,
   },
 } as const;
 

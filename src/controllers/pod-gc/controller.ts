@@ -149,7 +149,7 @@ export function podGcController(context: ControllerContext, options: PodGcOption
     const { namespace, name, uid } = pod.metadata!;
     logger.info(
       { pod: keyOf(pod) },
-      'force-deleting a pod that is orphaned, stuck terminating or above the limit of terminated pods',
+      'force-deleting a pod that is on a deleted node, is stuck terminating, or exceeds the limit on terminated pods',
     );
     const deletion = { gracePeriodSeconds: 0, preconditions: { uid } };
     await gone(client.delete(resources.pods, { namespace, name: name! }, deletion));

@@ -21,8 +21,12 @@ export function tellStatefulSets(list: () => readonly StatefulSet[], signal?: Ab
         }),
       signal,
     );
-  gauge('max_unavailable', 'Pods that a rolling update replaces at a time.', mostUnavailable);
-  gauge('unavailable_replicas', 'Pods that are missing or not available.', ({ status }, replicas) =>
+  gauge(
+    'max_unavailable',
+    'Maximum number of pods that a rolling update may make unavailable at a time.',
+    mostUnavailable,
+  );
+  gauge('unavailable_replicas', 'Number of desired pods that are missing or not available.', ({ status }, replicas) =>
     Math.max(0, replicas - (status?.availableReplicas ?? 0)),
   );
 }
