@@ -95,7 +95,7 @@ test.for([
 test('stops sending objects when the server cannot write', async () => {
   const { certFile, keyFile } = http.pki.files('master');
   const status = JSON.stringify(new ApiError('ServiceUnavailable', 'no majority').toStatus());
-  // `Created` with a `Failure` that has the status as its third field.
+  // Encodes a `Created` message whose `Failure` has the status as field 3.
   const failure = Buffer.concat([Buffer.from([0x1a, ...varintBytesOf(status.length)]), Buffer.from(status)]);
   const created = Buffer.concat([Buffer.from([0x32, ...varintBytesOf(failure.length)]), failure]);
   const answer = Buffer.concat([Buffer.from([0, 0, 0, 0, created.length]), created]);

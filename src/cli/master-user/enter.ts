@@ -19,7 +19,7 @@ import { prepareFiles } from './prepare.ts';
  * in-place restart, but not a restart by the supervisor.
  */
 const preparedVariable = 'TRIMAST_PREPARED_FOR';
-/** `EX_TEMPFAIL`. */
+/** The exit code `EX_TEMPFAIL` of sysexits.h. */
 const restartExitCode = 75;
 const sysNiceBit = 1n << 23n;
 

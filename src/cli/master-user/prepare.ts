@@ -40,8 +40,8 @@ export async function prepareFiles(paths: MachinePaths, needs: MasterNeeds): Pro
 }
 
 /**
- * Prepares the files, then tests the master's accesses as the account. Returns no problems if the master can run as
- * that account.
+ * Prepares the files, then tests as the account that it has the access that the master needs. Returns the problems, or
+ * an empty list if the master can run as that account.
  */
 export async function accountProblems(paths: MachinePaths, needs: MasterNeeds): Promise<string[]> {
   try {

@@ -24,7 +24,10 @@ export interface Place {
   readonly netns: string | undefined;
 }
 
-/** Returns probes for every node, a pod on each node, DNS and a Service. */
+/**
+ * Returns probes for every node, for one suitable pod per node, and for the DNS and `kubernetes` Services if they
+ * exist.
+ */
 export function probesOf(nodes: readonly CheckedNode[], view: NetworkView, clusterDomain: string): Probe[] {
   return nodes.flatMap((node) => targets(node, view)).concat(services(view, clusterDomain));
 }
@@ -40,7 +43,10 @@ function targets({ name, address, port }: CheckedNode, view: NetworkView): Probe
   return [node, { name: `pod on ${name}`, kind: 'tcp', address: podAddress, port: closedPort, mayRefuse: true }];
 }
 
-/** Whether the pod runs on the node in a namespace without network policies, so that a timeout means a fault. */
+/**
+ * Whether the pod is running on the node with its own IP address, in a namespace without network policies, so that a
+ * timeout means a fault.
+ */
 function isOpen({ metadata, spec, status }: Pod, node: string, view: NetworkView): boolean {
   const hasPolicies = [...view.policies.values()].some((policy) => policy.metadata?.namespace === metadata?.namespace);
   return (

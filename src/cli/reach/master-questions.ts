@@ -53,7 +53,7 @@ export class MasterQuestions {
     );
   }
 
-  /** Returns undefined if the master does not respond. */
+  /** Returns undefined if the request fails; {@link failures} then has the reason. */
   async ask(master: string): Promise<MasterStatus | undefined> {
     try {
       const request = { method: 'GET', path: '/debug/status', timeoutMs: answerTimeoutMs };

@@ -27,11 +27,11 @@ interface Reached {
   readonly description: string;
   readonly identity: Identity;
   /**
-   * Returns all masters, including those that are down. @throws CliError if the list must come from the API, which does
-   * not respond
+   * Returns all masters, including those that are down. @throws CliError if the list must come from the API and that
+   * request fails
    */
   masters(): Promise<readonly ReachedMaster[]>;
-  /** Returns the current access to the Kubernetes API. */
+  /** Returns the server address and the current credentials for the Kubernetes API. */
   api(): Promise<ClusterAccess>;
   /** The path of the kubeconfig, for kubectl. */
   readonly kubeconfig: string;

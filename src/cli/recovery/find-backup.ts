@@ -30,7 +30,7 @@ export interface FoundBackup {
 
 interface BackupSearch {
   readonly s3: S3Access;
-  /** Selects among the backups of a directory or bucket. */
+  /** If set, only the backups of this cluster in a directory or bucket are considered. */
   readonly clusterId?: string | undefined;
   /** The epoch of the masters whose state the restore replaces. */
   readonly epoch?: number | undefined;

@@ -21,7 +21,7 @@ import {
 export interface RestoreSource {
   /** The bucket from which the state backup was read. Undefined for a file or directory. */
   readonly bucket: Bucket | undefined;
-  /** The keys that the user gave, if any. */
+  /** The S3 credentials that the user gave, if any. */
   readonly credentials: Bucket['s3']['credentials'] | undefined;
   /** Where the original cluster scheduled its state backups, if that is known. */
   readonly scheduledTo: string | undefined;

@@ -9,7 +9,7 @@ export interface Waiting {
   /** Returns the reason to keep waiting, or undefined once everything is healthy. */
   reason(): Promise<string | undefined>;
   readonly timeoutMs: number;
-  /** The point that the upgrade had reached, for the error message `stopped WHEN: REASON`. */
+  /** The point that the upgrade had reached, for the error message `the upgrade stopped WHEN: REASON`. */
   readonly when: string;
   /** Tells the user where to find details. */
   readonly advice: string;

@@ -67,8 +67,8 @@ function doubtsOf(restore: PlannedRestore, stored: readonly StoredVolume[], opti
   const other = signed.find(({ record }) => record!.cluster !== backup.record?.cluster);
   if (own && isForeign(backup, cluster))
     add(`was written by ${writerOf(backup)}. This cluster's newest is ${describe(own)}`, true);
-  // Only warns if different clusters or epochs wrote the backups: an earlier epoch may be a recovered copy that ran
-  // beside this cluster.
+  // If different clusters or epochs wrote the backups, warns without blocking the restore. An earlier epoch may be a
+  // recovered copy that ran beside this cluster.
   else if (other && signed.includes(backup) && backup.record!.cluster !== cluster)
     add(`was written by ${writerOf(backup)}, but ${describe(other)} by ${writerOf(other)}`, false);
   const fuller = fullerBackup(backup, series);

@@ -1,7 +1,6 @@
 /**
  * Gives up the volumes of a permanently lost node, or those that a reachable node no longer has. Their claims are
- * recreated, so that their pods start elsewhere with empty volumes. Each step can be repeated, so a second run
- * completes an interrupted one.
+ * recreated, so that their pods start elsewhere with empty volumes. Each step is safe to repeat after an interruption.
  */
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
@@ -36,7 +35,7 @@ export interface Loss {
   readonly contents: readonly VolumeSnapshotContent[];
 }
 
-/** Returns everything that is stored on the node's disks. Pure. */
+/** Returns the volumes and snapshots on the node's disks, with the claims and pods that use the volumes. Pure. */
 export function planLoss(node: string, facts: VolumeFacts): Loss {
   const volumes = facts.volumes.filter((volume) => homeOf(volume, facts.nodes)?.node === node);
   const names = new Set(volumes.map(({ metadata }) => metadata?.name));

@@ -80,8 +80,8 @@ export interface Adoption {
 }
 
 /**
- * Plans the objects that adopt an orphan. The volume is retained, because its former reclaim policy is unknown. @throws
- * CliError if the claim exists and cannot use this volume
+ * Plans the objects that adopt an orphan. The volume gets the reclaim policy Retain, because its former policy is
+ * unknown. @throws CliError if the claim exists and cannot use this volume
  */
 export function planAdoption(orphan: Orphan, wanted: ClaimName, facts: VolumeFacts): Adoption {
   const name = freeName(orphan, facts);
