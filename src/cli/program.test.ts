@@ -41,7 +41,7 @@ test.each(handingOver)('%s passes --help on to the program that it runs', async 
   expect(await run(`${line} --help`)).toEqual({ ends: undefined, said: 'it runs' });
 });
 
-test('rejects unknown options and invalid values at any command depth', async () => {
+test('rejects an unknown option of top-level and nested commands, and an invalid option value', async () => {
   for (const line of ['trimast up', 'trimast token list', 'trimast certs authority follow'])
     expect(await run(`${line} --wrong`)).toMatchObject({ ends: 'commander.unknownOption' });
   expect(await run('trimast package --arch mips')).toMatchObject({ ends: 'commander.invalidArgument' });

@@ -131,7 +131,7 @@ function varintBytesOf(value: number): number[] {
   return value < 128 ? [value] : [(value & 127) | 128, value >> 7];
 }
 
-test('sends objects to another master if the first cannot have received them', async () => {
+test('fails while its only server is unreachable, and succeeds once it knows a reachable master', async () => {
   const client = clientOf(await freePort(), ownHost);
   const alone = await client.createMany(resources.configMaps, [configMap('nobody')]);
   expect(alone).toMatchObject([{ status: 'rejected', reason: { reason: 'ServiceUnavailable' } }]);

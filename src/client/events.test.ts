@@ -28,7 +28,7 @@ describe('EventRecorder', () => {
     expect(events[0]?.involvedObject).toMatchObject({ kind: 'Pod', name: 'p', namespace: 'n', uid: 'u' });
   });
 
-  it('combines many events that differ only in their message, and keeps the last message', async () => {
+  it('combines the events after the first 50 that differ only in their message, and keeps the last message', async () => {
     const client = new FakeApiClient();
     const recorder = recorderOf(client);
     for (let i = 0; i < 1_000; i++) recorder.record(pod, 'Normal', 'Created', `pod ${i}`);

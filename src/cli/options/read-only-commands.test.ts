@@ -16,6 +16,6 @@ test.each([
   ['delete configmap get', false],
   ['-n get delete pod web', false],
   ['getter-plugin', false],
-])('"kubectl %s" only reads: %s', (line, expected) => {
+])('whether "kubectl %s" is read-only: %s', (line, expected) => {
   expect(onlyReads('kubectl', line.split(' '))).toBe(expected);
 });

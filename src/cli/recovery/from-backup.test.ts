@@ -172,7 +172,7 @@ test("a restore warns if its state backups will go to the original's bucket", as
   expect([await warns({ backup: false }), await warns({ backupTo: 's3://bucket/test' })]).toEqual([false, false]);
 });
 
-test('a restore whose state is in place continues without the backup', async () => {
+test('a restore can be resumed from its recorded origin after the backup file is deleted', async () => {
   const file = join(dir, await write(openTarget(dir), 'a', 5, 2020));
   const keys = join(dir, 'keys');
   const config = { backup: { to: 's3://bucket/prod', schedule: '12h' } };

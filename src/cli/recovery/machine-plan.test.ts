@@ -16,7 +16,7 @@ const report: FolderReport = {
 const silent = (name: string) => ({ name, answer: undefined });
 const situation = { name: 'm3', raftClusterId: 'c#2', report, others: [silent('m1'), silent('m2')] };
 
-test('refuses to recover a cluster that has a leader or a quorum', () => {
+test('refuses if the cluster has a leader, a quorum or only one master, or if this master has no data', () => {
   const alive = { name: 'm1', answer: { lastIndex: 12 } };
   const others = [alive, silent('m2')];
   expect(refusalByLife({ name: 'm3', others: situation.others, leader: undefined })).toBeUndefined();

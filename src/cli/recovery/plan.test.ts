@@ -71,7 +71,7 @@ describe('planRecovery with data that was set aside', () => {
     expect(planRecovery(all, 'c')).toMatchObject({ from: current[0] });
   });
 
-  test('skips data of a newer version only if --from chooses other data', () => {
+  test('refuses if a newer version wrote some of the data, unless --from chooses usable data', () => {
     const all = [...current, aside('m2', { state: 'damaged', problemReason: 'format' })];
     expect(planRecovery(all, 'c')).toMatchObject({ reason: expect.stringContaining('newer version') });
     expect(planRecovery(all, 'c', '/data/m1')).toMatchObject({ from: current[0] });

@@ -44,7 +44,7 @@ class Heard extends Progress {
   }
 }
 
-test('restarts each worker after the previous one is back, and skips a worker that is not Ready', async () => {
+test('restarts the Ready workers in order, and skips a worker that is not Ready', async () => {
   lines.length = 0;
   const { api, calls, isOld } = workers(['a', 'b', 'c'], { unready: 'b' });
   const skipped: string[] = [];

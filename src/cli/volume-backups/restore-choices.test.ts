@@ -14,7 +14,7 @@ const withData = (uid: string, hours: number, dataBytes: number) =>
     record: { id: 'r', cluster: '', counter: 1, dataBytes, inodes: 0, consistency: 'snapshot' },
   });
 
-test('the backup of a claim that was recreated empty is restored only by its ID', async () => {
+test('without confirmation, the backup of a claim that was recreated empty is restored only if its ID is given', async () => {
   const chosen = async (newBytes: number, snapshot?: string) => {
     const backups = [withData('new', 1, newBytes), withData('old', 9, 1000)];
     const { restores } = planRestores({ namespace: 'shop', claims: ['a'], snapshot }, backups, cluster);

@@ -228,7 +228,7 @@ it('the volume of a renamed node can be adopted, but not deleted', () => {
   expect(() => planDeletion(moved, facts(), 'uid')).toThrow('it may be the only copy');
 });
 
-it('names the backup and the restore command wherever a volume is lost', () => {
+it('explain names the backup and the restore command if the node is down or gone, the data is missing, or the claim is Lost', () => {
   const spec = { ...volume.spec, claimRef: { namespace: 'shop', name: 'data' } };
   const missing = { spec, metadata: { name: 'pv', annotations: { [dataProblemAnnotation]: 'DataMissing' } } };
   const backupOf = (uid: string) => ({
