@@ -13,7 +13,7 @@ const oldestNode = 24;
 async function main(): Promise<void> {
   if (Number(process.versions.node.split('.')[0]) < oldestNode) {
     throw new CliError(
-      `Node.js ${oldestNode} or newer is needed, this is ${process.version}; start it through ./trimast`,
+      `Node.js ${oldestNode} or newer is required, but this is ${process.version}; run the command through ./trimast`,
     );
   }
   applyRuntimeFlags(process.argv[2]);

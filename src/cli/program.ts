@@ -29,7 +29,7 @@ export function createProgram(): Command {
     .description('A Kubernetes-compatible, highly available control plane with built-in Raft.')
     .option(
       '--dir <directory>',
-      'local cluster directory (default: $TRIMAST_DIR, else .trimast in the repository or your home)',
+      'directory of the local cluster (default: $TRIMAST_DIR, else .trimast in the repository or your home directory)',
     )
     .option('--kubeconfig <file>', kubeconfigHelp)
     .version(ownVersion(), '--version', 'print the version of trimast')

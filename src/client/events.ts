@@ -250,7 +250,10 @@ export class EventRecorder {
     // AlreadyExists means that an earlier create succeeded, but its response was lost.
     if (isReason(error, 'AlreadyExists')) entry.exists = true;
     const { reason, involvedObject } = entry;
-    this.#options.logger.debug({ reason, object: involvedObject.name, error: String(error) }, 'event not written');
+    this.#options.logger.debug(
+      { reason, object: involvedObject.name, error: String(error) },
+      'could not write an event',
+    );
   }
 
   #ended(entry: Remembered): void {

@@ -176,7 +176,7 @@ export class HttpsTransport {
       if (agent === this.#streamAgent) socket.setKeepAlive(true, streamKeepAliveMs);
       if (!socket.connecting) return;
       connecting = setTimeout(
-        () => outgoing.destroy(new Error(`not connected within ${connectTimeoutMs} ms`)),
+        () => outgoing.destroy(new Error(`could not connect within ${connectTimeoutMs} ms`)),
         connectTimeoutMs,
       );
       socket.once('secureConnect', () => clearTimeout(connecting));
@@ -237,7 +237,7 @@ function failureOf(code: number, body: Buffer): ApiError {
     503: 'ServiceUnavailable',
   } as const;
   const reason = reasons[code as keyof typeof reasons] ?? 'InternalError';
-  return new ApiError(reason, `the server answered ${code}: ${text.slice(0, 200) || '(no body)'}`);
+  return new ApiError(reason, `the server responded with status ${code}: ${text.slice(0, 200) || '(no body)'}`);
 }
 
 export function asApiError(error: unknown, options: Pick<HttpRequest, 'method' | 'path'>): unknown {

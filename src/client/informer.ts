@@ -252,7 +252,8 @@ export class Informer<T extends TypedObject> {
         if (round.aborted) continue;
         if (this.#isAbsent(error)) {
           const details = { resource: this.resource.resource, error: String(error) };
-          if (!this.#hasSynced) this.#options.logger.warn(details, 'cannot list an optional resource, assuming none');
+          if (!this.#hasSynced)
+            this.#options.logger.warn(details, 'cannot list an optional resource; assuming that it has no objects');
           this.#hasSynced = true;
           this.#synced.resolve(true);
           this.#progress.confirmed(Number.POSITIVE_INFINITY);

@@ -47,11 +47,11 @@ const supportedCredentials = ['token', 'tokenFile', 'client-certificate', 'clien
 
 /** Fields that are always rejected. Ignoring them would use another identity or route than the file specifies. */
 const unsupported: Readonly<Record<string, string>> = {
-  as: "use that user's own credentials",
-  'as-uid': "use that user's own credentials",
-  'as-groups': "use that user's own credentials",
-  'as-user-extra': "use that user's own credentials",
-  'proxy-url': 'name a server that can be reached directly',
+  as: "use the impersonated user's own credentials",
+  'as-uid': "use the impersonated user's own credentials",
+  'as-groups': "use the impersonated user's own credentials",
+  'as-user-extra': "use the impersonated user's own credentials",
+  'proxy-url': 'use a server that can be reached directly',
 };
 
 /**
@@ -90,7 +90,7 @@ function naming<T>(file: string, read: () => T): T {
 
 function parseFile(text: string, directory: string): Section {
   const fields = readYaml(text) ?? {};
-  if (typeof fields !== 'object') throw new Error('kubeconfig: not a YAML mapping');
+  if (typeof fields !== 'object') throw new Error('kubeconfig: the file is not a YAML mapping');
   return { fields: fields as Fields, directory: resolve(directory) };
 }
 
@@ -158,7 +158,7 @@ function findSection(files: readonly Section[], kind: 'context' | 'cluster' | 'u
     const hasCredentials = supportedCredentials.some((field) => fields[field]);
     for (const [field, advice] of Object.entries({ ...(!hasCredentials && unsupportedCredentials), ...unsupported })) {
       if (Object.keys(fields[field] ?? '').length > 0)
-        throw new Error(`kubeconfig: ${kind} "${name}": ${field} is not supported: ${advice}`);
+        throw new Error(`kubeconfig: ${kind} "${name}": the field "${field}" is not supported: ${advice}`);
     }
     return { fields, directory };
   }

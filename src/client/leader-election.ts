@@ -95,12 +95,12 @@ export class LeaderElection implements Election {
     this.#clock = options.clock ?? systemClock;
     const { leaseDurationMs, renewDeadlineMs, retryPeriodMs } = this.#times;
     if (leaseDurationMs < 1_000 || leaseDurationMs % 1_000 !== 0)
-      throw new RangeError('the duration of the lease must be in whole seconds, and at least 1 s');
+      throw new RangeError('the lease duration must be a whole number of seconds, and at least 1 s');
     if (leaseDurationMs <= renewDeadlineMs)
-      throw new RangeError('the duration of the lease must be longer than the deadline for its renewal');
+      throw new RangeError('the lease duration must be longer than the renew deadline');
     if (retryPeriodMs <= 0 || renewDeadlineMs <= jitter * retryPeriodMs)
       throw new RangeError(
-        `the retry period must be positive, and the deadline for renewal must be longer than ${jitter} times the retry period`,
+        `the retry period must be positive, and the renew deadline must be longer than ${jitter} times the retry period`,
       );
   }
 

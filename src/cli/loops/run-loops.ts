@@ -87,7 +87,7 @@ export async function runLoops(program: LoopProgram, options: LoopOptions): Prom
 
 /** @throws CliError when there is no usable kubeconfig */
 export function accessOf({ kubeconfig = process.env.KUBECONFIG }: LoopOptions): ClusterAccess {
-  if (!kubeconfig) throw new CliError('no cluster is selected: give --kubeconfig, or set KUBECONFIG', { exitCode: 2 });
+  if (!kubeconfig) throw new CliError('no cluster is selected: pass --kubeconfig, or set KUBECONFIG', { exitCode: 2 });
   try {
     return loadKubeconfig(kubeconfig);
   } catch (cause) {
@@ -110,6 +110,6 @@ function electionOf(options: LoopOptions, client: HttpClient, logger: Logger): E
       logger,
     });
   } catch (cause) {
-    throw new CliError('the --leader-elect-… durations are inconsistent', { cause, exitCode: 2 });
+    throw new CliError('the --leader-elect-* durations are invalid', { cause, exitCode: 2 });
   }
 }

@@ -12,10 +12,10 @@ const noLogin = /\/(nologin|false)$/;
 export async function ensureAccount(): Promise<Account> {
   if (!findMasterAccount()) await createAccount();
   const account = findMasterAccount();
-  if (!account?.gid) throw new Error(`the user "${name}" needs a user ID and a group ID other than 0`);
+  if (!account?.gid) throw new Error(`the user "${name}" must exist, with a user ID and a group ID other than 0`);
   const shell = findProgram('getent') && (await tryRun('getent', ['passwd', name])).stdout.trim().split(':')[6];
   if (shell && !noLogin.test(shell))
-    throw new Error(`the user "${name}" can log in (with ${shell}), so it does not get the cluster's keys`);
+    throw new Error(`the user "${name}" has a login shell (${shell}), so it must not own the cluster's keys`);
   return account;
 }
 
@@ -25,7 +25,7 @@ async function createAccount(): Promise<void> {
     const home = ['--no-create-home', '--home-dir', '/nonexistent'];
     await run(useradd, ['--system', '--user-group', ...home, '--shell', '/usr/sbin/nologin', name]);
   } else if (findProgram('systemd-sysusers')) await run('systemd-sysusers', ['--inline', `u ${name} - - /nonexistent`]);
-  else throw new Error(`cannot create the system user "${name}": useradd is not installed`);
+  else throw new Error(`cannot create the system user "${name}": neither useradd nor systemd-sysusers is installed`);
 }
 
 /**

@@ -31,7 +31,9 @@ export async function enterMasterUser(configFile: string): Promise<void> {
   if (process.getuid?.() !== 0) return restartIfUnprepared(needs);
   const paths = new MachinePaths();
   if (needs.configFile !== paths.masterConfig)
-    throw new CliError(`${configFile}: "user" works only in ${paths.masterConfig}; start this master as its user`);
+    throw new CliError(
+      `${configFile}: root can apply the "user" field only in ${paths.masterConfig}; start this master as that user, not as root`,
+    );
   let command: [string, ...string[]];
   try {
     const { account, warning } = await prepareFiles(paths, needs);
@@ -69,7 +71,7 @@ function restartIfUnprepared({ dataDir, backupDirectory, auditLog, capabilities 
   process.env[preparedVariable] ??= wanted;
   if (process.env[preparedVariable] === wanted) return;
   say(
-    'this master needs root to prepare for its new configuration or version: it exits, so that its supervisor restarts it',
+    'this master is exiting so that its supervisor restarts it: only root can prepare its new configuration or version',
   );
   process.exit(restartExitCode);
 }

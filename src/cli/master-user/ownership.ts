@@ -33,7 +33,9 @@ const isWithin = (path: string, directory: string) => `${path}/`.startsWith(`${d
 export async function grantOwnFiles(paths: MachinePaths, needs: MasterNeeds, account: Account): Promise<void> {
   const { dataDir } = needs;
   if ([paths.agentData, paths.configDir].some((other) => isWithin(canonical(other), canonical(dataDir))))
-    throw new Error(`dataDir ${dataDir} holds more than the master's data`);
+    throw new Error(
+      `dataDir ${dataDir} contains the agent's data directory or the configuration directory, but must hold only the master's data`,
+    );
   makeDirectorySync(dataDir);
   for (const directory of [dataDir, paths.pkiDir]) await chownTree(directory, account);
   if (existsSync(paths.kubeconfig)) lchownSync(paths.kubeconfig, account.uid, account.gid);

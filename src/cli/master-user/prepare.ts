@@ -34,7 +34,7 @@ export async function prepareFiles(paths: MachinePaths, needs: MasterNeeds): Pro
   grantCompileCache(paths, account);
   const warning = await Promise.race([
     grantOutputDirectories(paths, needs, account).then(() => undefined, describeError),
-    setTimeout(outputTimeoutMs, 'the directory for backups or the audit log does not answer', { ref: false }),
+    setTimeout(outputTimeoutMs, 'preparing the directory for backups or the audit log timed out', { ref: false }),
   ]);
   return { account, warning };
 }
@@ -49,7 +49,8 @@ export async function accountProblems(paths: MachinePaths, needs: MasterNeeds): 
     const [setpriv, ...options] = asAccount(account, needs.capabilities);
     const attempt = (...command: string[]) => tryRun(setpriv, [...options, ...command], '', probeTimeoutMs);
     const change = await attempt('true');
-    if (change.exitCode !== 0) return [`this host does not let root switch to another user: ${change.stderr.trim()}`];
+    if (change.exitCode !== 0)
+      return [`root cannot switch to the user "${masterAccountName}" on this host: ${change.stderr.trim()}`];
     const { dataDir, keyDirectories, backupDirectory, auditLog, sockets, files } = needs;
     const written = [dataDir, ...keyDirectories, backupDirectory, auditLog && dirname(auditLog), ...sockets];
     const problems: string[] = [];
@@ -59,7 +60,10 @@ export async function accountProblems(paths: MachinePaths, needs: MasterNeeds): 
     ] as const) {
       const script = `for path; do test ${test} "$path" || echo "$path"; done`;
       const { stdout, exitCode, stderr } = await attempt('sh', '-c', script, 'sh', ...list);
-      if (exitCode !== 0) problems.push(`checking its access to ${list.join(', ')} failed: ${stderr.trim()}`);
+      if (exitCode !== 0)
+        problems.push(
+          `the access of the user "${masterAccountName}" to ${list.join(', ')} could not be checked: ${stderr.trim()}`,
+        );
       for (const path of stdout.split('\n').filter(Boolean))
         problems.push(`the user "${masterAccountName}" cannot ${verb} ${path}`);
     }

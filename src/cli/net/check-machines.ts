@@ -24,7 +24,7 @@ export async function checkMachines(reached: MachineCluster | RemoteCluster): Pr
     const view = await readView(client);
     const nodes = [...view.nodes.values()].flatMap(checkedNode);
     if (nodes.length === 0)
-      throw new CliError('the cluster has no nodes yet that report an address and an agent port', { exitCode: 2 });
+      throw new CliError('no node has reported an InternalIP address and an agent port yet', { exitCode: 2 });
     const masters = await reached.masters();
     const columns = await Promise.all(masters.map((master) => fromMaster(master, nodes, reached)));
     const rows = nodes.map(({ name }, index) => ({ name, results: columns.map((results) => results[index]!) }));

@@ -89,7 +89,7 @@ export function printMatrix(
 export function judge(failed: number, all: number): void {
   if (failed === 0) return;
   throw new CliError(
-    `${failed} of ${all} probes failed; "trimast net explain TARGET --from POD" says where a packet goes`,
+    `${failed} of ${all} probes failed; to trace the path of a packet, run "trimast net explain TARGET --from POD"`,
   );
 }
 

@@ -62,7 +62,7 @@ export async function changeMembership(reached: ReachedCluster, change: Membersh
 export function credentialsOf({ ca, cert, key }: Identity): grpc.ChannelCredentials {
   if (ca === undefined || cert === undefined || key === undefined)
     throw new CliError(
-      "the kubeconfig holds no client certificate, and masters accept no tokens for this command: use an administrator's kubeconfig",
+      "this command needs a kubeconfig with a CA, a client certificate and its key; a token is not enough. Use an administrator's kubeconfig",
     );
   const [root, privateKey, chain] = [ca, key, cert].map((pem) => Buffer.from(pem));
   return grpc.credentials.createSsl(root, privateKey, chain, { checkServerIdentity: checkMasterIdentity });
@@ -96,8 +96,8 @@ async function chooseMaster(reached: ReachedCluster, preference: Preference): Pr
 function noAnswer({ kind }: ReachedCluster, failures: ReadonlyMap<string, string>): CliError {
   const advice =
     kind === 'folder'
-      ? 'see "trimast status", and start them with "trimast up"'
-      : 'start them, or see "trimast recover --help" if a majority of them is permanently lost';
+      ? 'check "trimast status", and start the masters with "trimast up"'
+      : 'start the masters, or see "trimast recover --help" if a majority of them is permanently lost';
   const reasons = [...failures].map(([name, reason]) => `\n  ${name}: ${reason}`);
   return new CliError(`no master answers: ${advice}${reasons.join('')}`);
 }

@@ -28,7 +28,7 @@ export type Choice =
 /** @throws CliError that says what to type instead */
 export function chooseCluster(options: ClusterOptions, around: Surroundings): Choice {
   if (options.dir !== undefined && options.kubeconfig !== undefined)
-    throw new CliError('--dir and --kubeconfig each name a cluster: give one of them', { exitCode: 2 });
+    throw new CliError('--dir and --kubeconfig both select a cluster: pass only one of them', { exitCode: 2 });
   if (options.dir !== undefined) return { kind: 'folder', dir: options.dir };
   if (options.kubeconfig !== undefined) return { kind: 'kubeconfig', file: options.kubeconfig };
   if (around.dir) return { kind: 'folder', dir: around.dir };
@@ -38,13 +38,13 @@ export function chooseCluster(options: ClusterOptions, around: Surroundings): Ch
   if (files.length > 0) return { kind: 'kubeconfig', file: files.join(':') };
   if (around.machine === 'closed')
     throw new CliError(
-      'this machine belongs to a cluster, but only root may read /etc/trimast: run the command as root, or give --kubeconfig FILE',
+      'this machine belongs to a cluster, but only root may read /etc/trimast: run the command as root, or pass --kubeconfig FILE',
     );
   if (around.machine === 'worker')
     throw new CliError(
-      'this machine is a worker, which has no administrator credentials: run the command on a master, or give --kubeconfig FILE',
+      'this machine is a worker, which has no administrator credentials: run the command on a master, or pass --kubeconfig FILE',
     );
   throw new CliError(
-    `no cluster in ${around.defaultDir}: create one with "trimast up", name its directory with --dir, or give --kubeconfig FILE for one on other machines`,
+    `no cluster in ${around.defaultDir}: create one with "trimast up", select another directory with --dir, or pass --kubeconfig FILE for a cluster on other machines`,
   );
 }

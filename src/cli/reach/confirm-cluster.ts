@@ -13,7 +13,7 @@ export async function confirmCluster(variable: string, needsConfirmation: boolea
   const selected = selectedCluster();
   const conflict = selected && conflictWith(variable, selected.access);
   if (!selected || conflict === undefined) return;
-  const follow = isKubectl ? 'run kubectl itself' : 'pass --kubeconfig "$KUBECONFIG"';
+  const follow = isKubectl ? 'run kubectl directly' : 'pass --kubeconfig "$KUBECONFIG"';
   process.stderr.write(
     `warning: KUBECONFIG names ${conflict}, but this command uses ${selected.description} as administrator. ` +
       `To follow KUBECONFIG, ${follow}; to keep this cluster, pass ${selected.option}.\n`,

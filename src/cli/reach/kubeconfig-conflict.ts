@@ -10,7 +10,7 @@ type Access = Pick<ClusterAccess, 'server' | 'ca' | 'cert'>;
  */
 export function kubeconfigConflict(named: Access, selected: Access): string | undefined {
   if (named.server !== selected.server || !shareCa(named, selected)) return `the cluster at ${named.server}`;
-  return isAdministrator(named) ? undefined : 'another user of that cluster';
+  return isAdministrator(named) ? undefined : 'a different user of the same cluster';
 }
 
 /**

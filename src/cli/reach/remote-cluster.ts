@@ -14,7 +14,7 @@ export function remoteCluster(file: string): RemoteCluster {
   try {
     access = loadKubeconfig(file);
   } catch (cause) {
-    throw new CliError(`read the kubeconfig ${file}`, { cause, exitCode: 2 });
+    throw new CliError(`cannot read the kubeconfig ${file}`, { cause, exitCode: 2 });
   }
   const { server, serverName: _, namespace: __, ...identity } = access;
   let masters: Promise<readonly ReachedMaster[]> | undefined;
@@ -40,15 +40,17 @@ async function askForMasters(access: ClusterAccess, file: string): Promise<reado
     if (members.length > 0) return members;
     throw new CliError(
       problem === undefined
-        ? `${name} runs an earlier version, which does not list the other masters: run the command on a master`
-        : `${name} at ${access.server} does not serve: ${problem}. Name another master as "server" in ${file}`,
+        ? `${name} runs an earlier version of Trimast, which does not list the other masters: run the command on a master`
+        : `${name} at ${access.server} is not serving requests: ${problem}. Set "server" in ${file} to another master`,
     );
   } catch (cause) {
     if (cause instanceof CliError) throw cause;
     const advice = isRefusal(cause)
-      ? "use an administrator's kubeconfig of that cluster, such as /etc/trimast/kubeconfig of its masters"
-      : 'if another master works, name it there as "server"';
-    throw new CliError(`${access.server}, which ${file} names: ${explainFailure(cause, access)}; ${advice}`);
+      ? "use an administrator's kubeconfig for that cluster, such as /etc/trimast/kubeconfig on one of its masters"
+      : 'if another master is up, set "server" in that file to its address';
+    throw new CliError(
+      `the request to ${access.server} (the server in ${file}) failed: ${explainFailure(cause, access)}; ${advice}`,
+    );
   } finally {
     transport.close();
   }

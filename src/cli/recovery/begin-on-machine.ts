@@ -32,7 +32,7 @@ export async function beginOnMachine(
     while ((await questions.ask(self.name))?.role !== 'leader') {
       if (performance.now() > deadlineMs)
         throw new CliError(
-          `${self.name} does not lead after ${startTimeoutMs / 1000} s: ${questions.failures.get(self.name) ?? 'it answers'}. ${await services.lastWords('master')}`,
+          `${self.name} has not become the leader after ${startTimeoutMs / 1000} s: ${questions.failures.get(self.name) ?? 'it responds, but in another role'}. ${await services.lastWords('master')}`,
         );
       await new Promise((resolve) => setTimeout(resolve, pollMs));
     }

@@ -27,14 +27,18 @@ export function checkEpoch(
   const choose = (why: string) =>
     new BackupError(
       'invalid',
-      `${why}. Name the backup to restore. The newest of each epoch (a copy has a higher one than its original):\n` +
+      `${why}. Specify the backup to restore. These are the newest backups of each epoch (a copy has a higher epoch than its original):\n` +
         newest.map((one) => `  ${place.replace(/\/+$/, '')}/${nameWithEpoch(one)}`).join('\n'),
     );
   if (rivalEpochs(backups, epoch).length > 0)
-    throw choose(`copies of the cluster wrote to ${place} at the same time, as in a rehearsal`);
+    throw choose(
+      `several copies of the cluster wrote backups to ${place} at the same time, as happens in a restore rehearsal`,
+    );
   if (ownEpoch !== undefined && epoch > ownEpoch)
-    throw choose(`this cluster has epoch ${ownEpoch}, and a restored or recovered copy of it wrote to ${place}`);
-  if (unread) throw choose(`${unread.name} has a later date than ${candidate.name}, and cannot be read`);
+    throw choose(
+      `this cluster has epoch ${ownEpoch}, but a restored or recovered copy with a higher epoch wrote backups to ${place}`,
+    );
+  if (unread) throw choose(`${unread.name} has a later date than ${candidate.name}, but cannot be read`);
   if (newest.length === 1 || epoch === ownEpoch) return undefined;
   const older = newest[1]!;
   const hours = (Date.parse(candidate.takenAt) - Date.parse(older.takenAt)) / 3_600_000;

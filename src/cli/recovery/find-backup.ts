@@ -42,8 +42,8 @@ export const afterRestoreAdvice =
 
 /** Advice for a restore that finishes before the API serves, and so cannot read the volume backup settings. */
 export const volumeBackupsAdvice =
-  'If volume backups were on, the restored cluster only reads them and takes none. If it replaces the original, run ' +
-  '"trimast volume backup take-over" once it is up. If they were turned on after this backup, they are off, and ' +
+  'If volume backups were on, the restored cluster can read them but takes no new ones. If it replaces the original, run ' +
+  '"trimast volume backup take-over" once it is up. If they were turned on only after this state backup, they are now off, and ' +
   'their password is only in later state backups.';
 
 /** Reads the whole backup and verifies every checksum. */

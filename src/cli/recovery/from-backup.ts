@@ -157,7 +157,7 @@ async function applyOptions(
     });
   } catch (error) {
     const why = (error as Error).message;
-    return [`Warning: the options were not applied to volume backups, which stay read-only: ${why}`];
+    return [`Warning: the backup and S3 options could not be applied to volume backups, which stay read-only: ${why}`];
   } finally {
     client.close();
   }

@@ -42,7 +42,9 @@ export function masterConfigOf(reached: ReachedCluster, asked = '--with-keys'): 
   if (reached.kind === 'machine') return reached.config;
   if (reached.kind === 'folder')
     return loadMasterConfig(reached.paths.configFile(membersOfKind(reached.cluster, 'master')[0]!.name));
-  throw new CliError(`${asked}: only masters have the keys: run the command on one of them`, { exitCode: 2 });
+  throw new CliError(`"${asked}" needs the cluster's keys, which only masters have: run the command on a master`, {
+    exitCode: 2,
+  });
 }
 
 /** The name under which a restore finds the keys of a cluster beside its backups. */
@@ -98,7 +100,7 @@ export async function readKeys(backup: string, options: S3Access): Promise<KeysF
 /** @throws BackupError not-found, CliError if the file is damaged or not a keys file */
 export async function readKeysFile(place: string, options: S3Access): Promise<KeysFile> {
   const unreadable = new CliError(
-    `${place} cannot be read: it is damaged, or not a file from "trimast backup keys". Take another copy`,
+    `${place} cannot be read: it is damaged, or not a file from "trimast backup keys". Use another copy of the keys file`,
   );
   const chunks: Uint8Array[] = [];
   let bytes = 0;
@@ -129,7 +131,7 @@ export function refuseOtherKeys(folder: string, keys: KeysFile): void {
   if (others.length === 0) return;
   throw new CliError(
     `this host has keys that differ from those of cluster ${keys.clusterId} in the keys file, perhaps from an ` +
-      `interrupted setup: ${others.map(({ file }) => file).join(', ')}. Move them away, and run the command again`,
+      `interrupted setup: ${others.map(({ file }) => file).join(', ')}. Move these files elsewhere, and run the command again`,
   );
 }
 
@@ -138,7 +140,7 @@ export function placeKeys(folder: string, { files }: KeysFile): void {
   for (const { path, content } of files) {
     const file = resolve(folder, path);
     if (!file.startsWith(`${folder}/`))
-      throw new CliError(`the keys file names ${file}, which is outside of ${folder}`);
+      throw new CliError(`the keys file contains the path ${file}, which is outside ${folder}`);
     if (existsSync(file)) continue;
     makeDirectorySync(dirname(file));
     writeAtomically(file, Buffer.from(content, 'base64').toString('utf8'), file.endsWith('.crt') ? 0o644 : 0o600);

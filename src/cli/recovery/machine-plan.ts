@@ -35,18 +35,18 @@ export function refusalByLife({
 }: Omit<MachineSituation, 'report' | 'raftClusterId'>) {
   if (leader !== undefined)
     return leader === name
-      ? `${leader} leads and has a quorum: nothing needs recovery`
-      : `${leader} leads a cluster that works: nothing needs recovery. If this machine is not a member of it, "trimast reset --master-only" and "trimast join" make it a new master`;
+      ? `${leader} is the leader and has a quorum: nothing needs recovery`
+      : `${leader} is the leader of a working cluster: nothing needs recovery. If this machine is not a member of that cluster, add it as a new master with "trimast reset --master-only" and "trimast join"`;
   if (others.length === 0 && !hasFormerData)
-    return `${name} is the only master and waits for no other: start it ("systemctl start trimast-master"); if its data is damaged, restore a backup`;
+    return `${name} is the only master, so it needs no others for a quorum: start it (with systemd: "systemctl start trimast-master"), or restore a backup if its data is damaged`;
   const answering = others.filter(({ answer }) => answer).map((other) => other.name);
   if (isBlank && !hasFormerData)
-    return `${name} has no data: run this on a master that has its disk${answering.length > 0 ? `, such as ${answering[0]}` : ''}`;
+    return `${name} has no data: run this command on a master that still has its data${answering.length > 0 ? `, such as ${answering[0]}` : ''}`;
   const quorum = Math.floor((others.length + 1) / 2) + 1;
   if (answering.length + (hasFormerData ? 0 : 1) < quorum) return undefined;
   return (
-    `${answering.join(', ')} ${answering.length === 1 ? 'answers' : 'answer'}, which with ${name} is a majority: they may elect a leader at any ` +
-    'time. See "trimast status"; if they never elect one, stop trimast-master on those whose data is lost'
+    `${answering.join(', ')} ${answering.length === 1 ? 'is' : 'are'} up, and together with ${name} that is a majority, which may elect a leader at any ` +
+    'time. Check "trimast status"; if no leader is elected, stop the masters whose data is lost'
   );
 }
 
@@ -54,12 +54,12 @@ export function planOnMachine({ name, raftClusterId, report, others }: Omit<Mach
   const refuse = (reason: string): MachinePlan => ({ type: 'refuse', reason });
   if (report.state === 'missing')
     return refuse(
-      `there is no data in ${report.dataDir}: run this on a master that has its disk, or restore a backup ("trimast backup restore FILE")`,
+      `there is no data in ${report.dataDir}: run this command on a master that still has its data, or restore a backup ("trimast backup restore FILE")`,
     );
   if (report.state === 'damaged') return refuse(`the data in ${report.dataDir} cannot be used: ${report.problem}`);
   if (report.identity?.clusterId !== raftClusterId)
     return refuse(
-      `the data in ${report.dataDir} belongs to "${report.identity?.clusterId}", but the configuration names "${raftClusterId}": one of them is not this machine's`,
+      `the data in ${report.dataDir} belongs to "${report.identity?.clusterId}", but the configuration is for "${raftClusterId}": they are from different clusters or epochs`,
     );
   const ahead = others.find(({ answer }) => answer && answer.lastIndex > report.lastIndex);
   const uncertain = report.lastIndex - report.commitIndex;

@@ -42,12 +42,14 @@ export function chooseSource(
   if (fromDir !== undefined) {
     const from = usable.find(({ dataDir }) => dataDir === fromDir);
     const choices = usable.map(({ dataDir }) => dataDir).join(', ') || 'none';
-    return from ? { from } : { refusal: `"${fromDir}" holds no usable data of this cluster. Usable: ${choices}` };
+    return from
+      ? { from }
+      : { refusal: `"${fromDir}" holds no usable data of this cluster. Directories with usable data: ${choices}` };
   }
   const newer = candidates.find(({ problemReason }) => problemReason === 'format');
   if (newer)
     return {
-      refusal: `the data in ${newer.dataDir} is not damaged, but a newer version wrote it: use that version, or choose other data with --from`,
+      refusal: `the data in ${newer.dataDir} was written by a newer version of Trimast: use that version, or choose other data with --from`,
     };
   const [from] = usable.sort(
     (a, b) => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex || Number(isCurrent(b)) - Number(isCurrent(a)),
@@ -72,7 +74,7 @@ export function planRecovery(all: readonly Candidate[], raftClusterId: string, f
     return {
       type: 'refuse',
       reason:
-        `${usable.map(({ name }) => name).join(', ')}: ${usable.length} of ${candidates.length} masters have their data, which is a ` +
+        `${usable.length} of ${candidates.length} masters (${usable.map(({ name }) => name).join(', ')}) have their data, which is a ` +
         'quorum. Nothing is lost: start them with "trimast up"',
     };
   }

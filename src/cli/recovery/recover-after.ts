@@ -9,6 +9,6 @@ export const recoverAfterHelp =
 /** Parses the option's value to milliseconds. */
 export function parseRecoverAfter(text: string): number {
   const ms = parseLife(text);
-  if (ms === undefined) throw new InvalidArgumentError('expected a time such as 30s, 10m or 1h.');
+  if (ms === undefined) throw new InvalidArgumentError('expected a duration such as 30s, 10m or 1h.');
   return ms;
 }

@@ -82,7 +82,7 @@ function choose(
   const better = others.find(({ answer }) => answer && answer.lastIndex >= from.lastIndex);
   if (better && fromDir === undefined && (from.rebuilding || from.setAsideReason !== undefined))
     throw new CliError(
-      `${better.name} has a log at least as long as ${from.dataDir}: run this there, or choose this data with --from`,
+      `the log of ${better.name} is at least as long as the log in ${from.dataDir}: run this command on ${better.name}, or choose the local data with --from`,
     );
   return from;
 }

@@ -26,7 +26,10 @@ export async function restoreOnMachine(
   const { config, paths } = reached;
   const services = machineServices(paths);
   if (options.keys !== undefined)
-    throw new CliError('this master has its keys already: --keys is for "trimast init --from-backup"', { exitCode: 2 });
+    throw new CliError(
+      'this master already has its keys: omit --keys, or use it with "trimast init --from-backup" on a new machine',
+      { exitCode: 2 },
+    );
   await withLock(paths.lockFile, async () => {
     const s3 = s3OptionsFor(place, options, reached.backup);
     const search = { s3, clusterId: config.clusterId, epoch: config.epoch ?? 1 };
@@ -34,7 +37,7 @@ export async function restoreOnMachine(
     await refuseRunning(reached);
     if (holdsData(config.dataDir) && !options.replace)
       throw new CliError(
-        `there is data in ${config.dataDir} already. Add --replace to move it aside (it is not deleted) and restore`,
+        `${config.dataDir} already holds data. Pass --replace to move that data aside (it is not deleted) and restore the backup`,
       );
     const known = manifest.clusterId === config.clusterId ? manifest.epoch : 0;
     const epoch = laterEpoch(Date.now(), config.epoch ?? 1, known);
@@ -52,8 +55,8 @@ async function refuseRunning(reached: MachineCluster): Promise<void> {
     const running = [...(await questions.askAll()).keys()];
     if (running.length === 0) return;
     throw new CliError(
-      `${running.join(', ')} still ${running.length === 1 ? 'runs' : 'run'}: a restore replaces the state of all masters. Stop each first, ` +
-        'on its machine: "systemctl stop trimast-master"',
+      `${running.join(', ')} ${running.length === 1 ? 'is' : 'are'} still running, but a restore replaces the state of all masters. First stop each master ` +
+        'on its machine (with systemd: "systemctl stop trimast-master")',
     );
   } finally {
     questions.close();

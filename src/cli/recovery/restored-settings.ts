@@ -55,7 +55,7 @@ export function sharedBucketWarning(
   if ((options.backupTo ?? original).replace(/\/+$/, '') !== original.replace(/\/+$/, '')) return undefined;
   return (
     `  Warning: this cluster will write state backups to ${original}, as the original does. A later restore ` +
-    "could take them for the original's. In a rehearsal, run " +
-    '"trimast config set backup.schedule=" as soon as this cluster is up, and delete those that it has written.'
+    "could mistake them for the original's. If this is a rehearsal, run " +
+    '"trimast config set backup.schedule=" as soon as this cluster is up, and delete any backups that it has written.'
   );
 }

@@ -64,11 +64,11 @@ export async function adaptVolumeBackups(
     await patchSpec({ to: found.to, s3: { endpoint: found.s3.endpoint, region: found.s3.region } });
   }
   const to = found?.to ?? policy.spec.to;
-  const kept = `Warning: volume backups keep the place and keys of the original cluster, because ${reasons[0]}.`;
+  const kept = `Warning: volume backups keep the destination and S3 credentials of the original cluster, because ${reasons[0]}.`;
   return [
     ...(!found && reasons.length > 0 ? [kept] : []),
     source.isOff || policy.spec.suspend
-      ? `Volume backups are off. "trimast volume backup restore" reads those in ${to}.`
+      ? `Volume backups are off. "trimast volume backup restore" can still read the existing ones in ${to}.`
       : `Volume backups in ${to} are read-only. If this cluster replaces the original, run "trimast volume backup take-over".`,
   ];
 }
@@ -83,7 +83,7 @@ async function unknownRepository({ bucket }: RestoreSource): Promise<string[]> {
   return [
     `Warning: ${found.to} holds volume backups, but this state has neither their settings nor their password, so ` +
       `they are off. Read them with "trimast volume backup restore --from ${found.to} --password-file FILE". ` +
-      '"trimast volume backup env" prints the password in a cluster restored from a later state backup.',
+      'To get the password, run "trimast volume backup env" in a cluster restored from a later state backup.',
   ];
 }
 
@@ -92,7 +92,7 @@ async function firstWithRepository(candidates: readonly Bucket[]) {
   for (const found of candidates) {
     try {
       if (await hasRepository(found)) return { found, reasons };
-      reasons.push(`${found.to} has no repository "volumes"`);
+      reasons.push(`${found.to} has no volume backup repository`);
     } catch (error) {
       reasons.push((error as Error).message);
     }

@@ -33,12 +33,12 @@ export async function upgradeMasters(
         timeoutMs: limitMs,
         when,
         advice:
-          'Its log says more: "journalctl -u trimast-master" on its machine, /var/log/trimast/master.log without systemd',
+          'For details, read that master\'s log: "journalctl -u trimast-master" on its machine, or /var/log/trimast/master.log without systemd',
       },
       progress,
     );
   try {
-    await untilWell('before the first master', firstTimeoutMs);
+    await untilWell('before the first master was restarted', firstTimeoutMs);
     const before = await questions.askAll();
     for (const master of leaderLast(masters, leaderOf(before.values())?.name)) {
       const answer = await restartMaster(reached, master, !all);
@@ -64,7 +64,7 @@ export async function restartMaster(
   } catch (error) {
     if ((error as grpc.ServiceError).code === grpc.status.UNIMPLEMENTED) {
       throw new CliError(
-        `${name} runs a version that cannot restart itself: run "systemctl restart trimast-master" on its machine, then "trimast upgrade" again`,
+        `${name} runs a version that cannot restart itself: restart the master on its machine (with systemd: "systemctl restart trimast-master"), then run "trimast upgrade" again`,
       );
     }
     if ((error as grpc.ServiceError).code === grpc.status.FAILED_PRECONDITION) {

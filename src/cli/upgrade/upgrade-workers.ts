@@ -33,7 +33,7 @@ export async function upgradeWorkers(
         timeoutMs,
         when: `after ${name} was told to restart`,
         advice:
-          'Its log says more: "journalctl -u trimast-agent" on its machine, /var/log/trimast/agent.log without systemd',
+          'For details, read that agent\'s log: "journalctl -u trimast-agent" on its machine, or /var/log/trimast/agent.log without systemd',
       };
       await waitUntilWell(waiting, progress);
     }
@@ -71,8 +71,8 @@ async function restart(api: Api, name: string, onlyIfOutdated: boolean): Promise
       );
     }
     throw new CliError(
-      `the restart request to ${name} failed: ${describeError(error)}. Run "systemctl restart trimast-agent" on its machine ` +
-        '(its pods keep running), then "trimast upgrade" again. No further member was restarted',
+      `the restart request to ${name} failed: ${describeError(error)}. Restart the agent on that machine (with systemd: "systemctl restart trimast-agent"); ` +
+        'its pods keep running. Then run "trimast upgrade" again. No further member was restarted',
     );
   }
 }

@@ -25,8 +25,8 @@ export async function waitUntilWell({ reason, timeoutMs, when, advice }: Waiting
     const passedMs = performance.now() - startedMs;
     if (passedMs > timeoutMs) {
       throw new CliError(
-        `stopped ${when}: ${now}. ${advice}. Nothing more was touched. To continue, fix that and run "trimast upgrade" again; ` +
-          'to go back, install the earlier version on the machines that run the new one, and run it there as well',
+        `the upgrade stopped ${when}: ${now}. ${advice}. No further member was restarted. To continue, fix the problem and run "trimast upgrade" again; ` +
+          'to roll back, install the earlier version on the machines that run the new one, then run "trimast upgrade"',
       );
     }
     if (passedMs > silentMs && now !== told) progress.line(`           waiting: ${now}`);

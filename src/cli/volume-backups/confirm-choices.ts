@@ -37,12 +37,13 @@ export function warningsOf({ backup, rivals = [] }: PlannedRestore, stored: read
   const later = stored.find((one) => one.uid === uid && !one.record && one.takenMs > takenMs);
   return [
     !record && `${name} is unverified: it has no completion record, and may lack files`,
-    record?.consistency === 'live' && `${name} was read file by file while pods could write`,
+    record?.consistency === 'live' &&
+      `${name} was taken file by file while pods could write, so it may be inconsistent`,
     record?.directory && `${name} holds only the directory /${record.directory}; the rest of the volume will be empty`,
     record && later && `there is a later backup without a completion record: ${describe(later)}`,
     rivals.length > 0 &&
       `several claims have had this name. The newest backup is ${describe(backup)}; ` +
-        `the others have ${rivals.map(describe).join(', ')}`,
+        `the other claims have the backups ${rivals.map(describe).join(', ')}`,
   ].filter(isText);
 }
 
@@ -70,7 +71,7 @@ function doubtsOf(restore: PlannedRestore, stored: readonly StoredVolume[], opti
   // If different clusters or epochs wrote the backups, warns without blocking the restore. An earlier epoch may be a
   // recovered copy that ran beside this cluster.
   else if (other && signed.includes(backup) && backup.record!.cluster !== cluster)
-    add(`was written by ${writerOf(backup)}, but ${describe(other)} by ${writerOf(other)}`, false);
+    add(`was written by ${writerOf(backup)}, but ${describe(other)} was written by ${writerOf(other)}`, false);
   const fuller = fullerBackup(backup, series);
   if (fuller) add(`has far less data than ${describe(fuller)}`, wasJustEmptied(backup, series));
   if (looksEmptied(restore, sizes)) add('may belong to a claim that was recreated empty', true);
@@ -86,8 +87,8 @@ export function unrecordedWarnings(
   return [...Map.groupBy(unrecorded.filter(isWanted), claimKey)].flatMap(([key, [data]]) => {
     if (series.get(key)?.some(({ takenMs }) => takenMs >= data!.takenMs)) return [];
     return [
-      `${key}: the newest data, ${describe(data!)}, is not a complete backup: its attempt is running or was interrupted, or its ` +
-        `completion record is damaged. --snapshot ${data!.id.slice(0, 8)} --allow-damaged restores it`,
+      `${key}: the newest data, ${describe(data!)}, is not a complete backup: the backup is still running or was interrupted, or its ` +
+        `completion record is damaged. To restore it anyway, pass --snapshot ${data!.id.slice(0, 8)} --allow-damaged`,
     ];
   });
 }
@@ -100,7 +101,7 @@ export async function confirmChoices(
   stored: readonly StoredVolume[],
   options: ChoiceOptions,
 ): Promise<PlannedRestore[]> {
-  const ask = async () => process.stdin.isTTY && !options.yes && confirmRecovery('Restore the newest?');
+  const ask = async () => process.stdin.isTTY && !options.yes && confirmRecovery('Restore the newest backup?');
   const confirmed = [];
   for (const restore of planned) {
     const doubts = doubtsOf(restore, stored, options);

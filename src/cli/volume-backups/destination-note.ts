@@ -21,13 +21,13 @@ export function destinationNotes(
   if (changed.includes('backup.to') && plain(to) !== plain(stateTo))
     notes.push(
       `Volume backups stay in ${to}. To write new ones elsewhere, run "trimast volume backup enable --to ${place}", ` +
-        'and keep the old place while you need its backups.',
+        'and keep the old destination while you need its backups.',
     );
   if (bucketOf(to) && changed.some((key) => key.startsWith('backup.s3.')))
     notes.push(
       isSameBucket(to, stateTo)
-        ? 'Volume backups take each changed S3 setting that they shared, once the leader has tried it. ' +
-            '"trimast status" reports if that fails, so check it before you revoke old keys.'
+        ? 'Volume backups adopt each changed S3 setting that they shared with state backups, once the leader has tested it. ' +
+            '"trimast status" reports a failed test, so run it before you revoke the old keys.'
         : `Volume backups keep their own S3 settings for ${to}. Change those with "trimast volume backup enable".`,
     );
   return notes;
@@ -46,6 +46,8 @@ export function readDestinationNotes(
     orMissing(client.get<VolumeBackupPolicy>(backupResources.policies, { name: policyName })),
   ).then(
     (policy) => destinationNotes(policy, changed, stateTo),
-    ({ message }: Error) => [`Check with "trimast status" where volume backups go, which was not read: ${message}`],
+    ({ message }: Error) => [
+      `The volume backup policy could not be read (${message}). Check with "trimast status" where volume backups go.`,
+    ],
   );
 }

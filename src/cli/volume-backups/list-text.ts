@@ -28,8 +28,13 @@ export function listNotes(backups: readonly StoredVolume[], cluster: string | un
     return ids.length === 0 ? [] : [`Note: ${what}: ${ids.slice(-maxNamedBackups).join(', ')}${more}`];
   };
   return [
-    ...note('unverified, and may lack files', ({ record }) => !record),
-    ...note('live, so read file by file while pods could write', ({ record }) => record?.consistency === 'live'),
-    ...note('written by another cluster, or before a restore of the state', (backup) => isForeign(backup, cluster)),
+    ...note('these backups are unverified, and may lack files', ({ record }) => !record),
+    ...note(
+      'these backups were taken live, file by file while pods could write',
+      ({ record }) => record?.consistency === 'live',
+    ),
+    ...note('these backups were written by another cluster, or before the cluster state was restored', (backup) =>
+      isForeign(backup, cluster),
+    ),
   ];
 }

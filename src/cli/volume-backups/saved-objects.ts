@@ -22,7 +22,9 @@ export function readObjects(repository: Repository, restores: readonly PlannedRe
     for (const { key, claim, backup } of restores) {
       if (claim || !backup.record || key !== `${backup.namespace}/${backup.name}`) continue;
       const objects = await readClaimObjects(backup.record, options).catch(({ message }: Error) => {
-        printNote(`Warning: ${key}: its labels and annotations cannot be read, and are not restored: ${message}`);
+        printNote(
+          `Warning: ${key}: the claim's saved labels and annotations cannot be read, and are not restored: ${message}`,
+        );
       });
       if (objects) found.set(key, objects);
     }

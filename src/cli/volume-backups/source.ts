@@ -43,7 +43,7 @@ export async function chooseSource(client: HttpClient, options: SourceOptions & 
   const { from, passwordFile, s3Endpoint: endpoint, s3Region: region, s3Credentials: credentialsFile } = options;
   if (from === undefined) {
     if ((passwordFile ?? endpoint ?? region ?? credentialsFile) !== undefined)
-      throw new CliError('--password-file and the --s3 options need --from', { exitCode: 2 });
+      throw new CliError('--password-file and the --s3-* options require --from', { exitCode: 2 });
     return { repository: await readRepository(client).catch(asCliError) };
   }
   const access = from.startsWith('s3://')
@@ -71,14 +71,14 @@ async function accessFor(client: HttpClient, from: string, given: S3Options, opt
 
 async function ownPassword(client: HttpClient): Promise<Buffer> {
   const password = (await orMissing(client.get<Secret>(resources.secrets, repositorySecret)))?.data?.[passwordKey];
-  if (!password) throw new CliError("--from needs the repository's password: give --password-file", { exitCode: 2 });
+  if (!password) throw new CliError("--from needs the repository's password: pass --password-file", { exitCode: 2 });
   return Buffer.from(password, 'base64');
 }
 
 function readPassword(file: string): string {
   try {
     const password = readFileSync(file, 'utf8').trim();
-    if (password === '') throw new Error('it is empty');
+    if (password === '') throw new Error('the file is empty');
     return password;
   } catch (error) {
     throw new CliError(`--password-file ${file}: ${(error as Error).message}`, { exitCode: 2 });

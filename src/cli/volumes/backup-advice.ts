@@ -27,8 +27,8 @@ export function backupAdvice(
   const restore = `"trimast volume backup restore ${name} -n ${namespace}"`;
   if (backup && policy && !backups?.some((one) => keyOf(one) === keyOf(claim) && isInRepository(one, policy)))
     return (
-      `The last backup of claim ${keyOf(claim)}, ${backup.id} of ${backup.takenAt}, is not in ${policy.spec.to}. ` +
-      `${restore} restores another one if there is any, and with --from PLACE reads an earlier repository.`
+      `The last backup of claim ${keyOf(claim)} (${backup.id}, taken ${backup.takenAt}) is not in ${policy.spec.to}. ` +
+      `${restore} restores another backup if there is one; add --from PLACE to read an earlier repository.`
     );
   return backup
     ? `Claim ${keyOf(claim)} has backup ${backup.id}, taken ${backup.takenAt}: ${restore} restores it.`

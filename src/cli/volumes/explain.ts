@@ -25,7 +25,7 @@ export function explainClaim(claim: PersistentVolumeClaim, facts: VolumeFacts): 
   const volumeName = claim.spec?.volumeName;
   const isUnseen = claim.status?.phase === 'Bound' && !findOrphans(facts).some((orphan) => orphan.name === volumeName);
   const withoutVolume = isUnseen
-    ? `Claim "${name}" is bound to volume ${volumeName}. Either you may not list PersistentVolumes, or that one was just deleted.`
+    ? `Claim "${name}" is bound to volume ${volumeName}. Either you may not list PersistentVolumes, or that volume was just deleted.`
     : `Claim "${name}" has no volume yet.`;
   return [
     volume ? whereItLies(claim, volume, facts) : withoutVolume,

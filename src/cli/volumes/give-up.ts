@@ -94,7 +94,7 @@ export async function giveUp(client: HttpClient, loss: Loss, tell: (line: string
     const held = await untilGone(client, resources.persistentVolumeClaims, claim, endTimeoutMs);
     if (held)
       throw new CliError(
-        `claim "${keyOf(claim)}" is still being deleted: ${held.metadata?.finalizers?.join(', ')} holds it. Run this again once that is resolved`,
+        `claim "${keyOf(claim)}" is still being deleted, blocked by its finalizers (${held.metadata?.finalizers?.join(', ')}). Resolve that, then run this command again`,
       );
     const isMade = await client.create(resources.persistentVolumeClaims, claimAnew(claim)).then(
       () => true,

@@ -44,7 +44,7 @@ export function orphanNamed(typed: string, facts: VolumeFacts): Orphan {
   if (!orphan) throw new CliError(`there is no orphaned volume "${typed}": see "trimast volume list -A"`);
   if (others.length === 0) return orphan;
   const names = [orphan, ...others].map(({ node, name }) => `${node}/${name}`).join(', ');
-  throw new CliError(`several nodes have an orphaned volume "${typed}": name one of ${names}`, { exitCode: 2 });
+  throw new CliError(`several nodes have an orphaned volume "${typed}": specify one of ${names}`, { exitCode: 2 });
 }
 
 const sizeOf = ({ capacityBytes }: Orphan) => exactSize(BigInt(capacityBytes));
@@ -90,12 +90,12 @@ export function planAdoption(orphan: Orphan, wanted: ClaimName, facts: VolumeFac
   );
   if (existing && (existing.spec?.volumeName !== name || existing.metadata?.deletionTimestamp))
     throw new CliError(
-      `claim "${wanted.namespace}/${wanted.name}" exists: name a new claim, or stop its pods and delete it first, which deletes its data`,
+      `claim "${wanted.namespace}/${wanted.name}" exists: choose another claim name, or first stop that claim's pods and delete it, which deletes its data`,
       { exitCode: 2 },
     );
   if (existing && (existing.spec?.volumeMode ?? 'Filesystem') !== orphan.volumeMode)
     throw new CliError(
-      `the volume has volumeMode ${orphan.volumeMode}, unlike claim "${wanted.name}": name a new claim`,
+      `the volume has volumeMode ${orphan.volumeMode}, but claim "${wanted.name}" does not: choose another claim name`,
     );
   const classes = facts.classes.filter(({ provisioner }) => provisioner === localDriver);
   const storageClassName =
@@ -125,7 +125,7 @@ export function planDeletion(orphan: Orphan, facts: VolumeFacts, uid: string): P
   const other = facts.volumes.find(({ spec }) => spec?.csi?.volumeHandle === orphan.handle);
   if (other)
     throw new CliError(
-      `PersistentVolume ${other.metadata?.name} expects this volume on another node, so it may be the only copy: adopt it, or delete that PersistentVolume first`,
+      `PersistentVolume ${other.metadata?.name} expects this volume on another node, so this may be the only copy of its data: adopt the volume, or delete that PersistentVolume first`,
     );
   // The volume's own name is not used, because a claim that has lost its PersistentVolume still refers to that name.
   const base = volumeFor(orphan, `deleting-${orphan.handle}`);

@@ -16,15 +16,17 @@ export async function removedNodeAdvice(node: string, options: ApiOptions): Prom
   const lines: string[] = [];
   await withSession(options, async ({ client }) => {
     if (await orMissing(client.get(backupResources.policies, { name: policyName })))
-      lines.push("It may also hold the volume backups' bucket keys and repository password: replace those too.");
+      lines.push("The node may also hold the volume backups' bucket keys and repository password: replace those too.");
     const facts = await readFacts(client, undefined, false);
     const { claims } = planLoss(node, facts);
     if (claims.length === 0) return;
     lines.push(
-      'Its disks hold the data of these claims, whose pods wait:',
+      "The node's disks hold the data of these claims, whose pods cannot start:",
       ...claims.map((claim) => `  ${backupAdvice(claim, facts.backups, facts.policy)}`),
-      `After those are restored, "trimast volume give-up ${node}" recreates the others empty.`,
+      `After you have restored the claims that have backups, "trimast volume give-up ${node}" recreates the others empty.`,
     );
-  }).catch(({ message }: Error) => lines.push(`Check its volumes with "trimast volume list -A": ${message}`));
+  }).catch(({ message }: Error) =>
+    lines.push(`The node's volumes could not be checked (${message}). Check them with "trimast volume list -A".`),
+  );
   return lines;
 }

@@ -66,7 +66,7 @@ export class SchedulerFit implements Fit {
   refusal(volumes: readonly WantedVolume[], node: string): string | undefined {
     const bytes = sumOf(volumes);
     const roomBytes = this.#roomOn(node);
-    if (roomBytes < bytes) return `node "${node}" has room for ${roomBytes} of ${bytes} bytes`;
+    if (roomBytes < bytes) return `node "${node}" has ${roomBytes} bytes free for volumes, but ${bytes} are needed`;
     let waiting = this.#usersOf(volumes);
     let pods = this.#without(volumes);
     // One pod may need another on the same node, so placement repeats until it makes no progress.

@@ -101,7 +101,7 @@ export class ExecPlugin implements CredentialSource {
       child.kill('SIGKILL');
       child.stdout.destroy();
     };
-    const timer = setTimeout(() => abandon(`no result within ${timeoutMs} ms`), timeoutMs);
+    const timer = setTimeout(() => abandon(`it did not finish within ${timeoutMs} ms`), timeoutMs);
     let output = '';
     child.stdout.setEncoding('utf8').on('data', (text: string) => {
       output += text;
@@ -125,11 +125,11 @@ function parseOutput(text: string, apiVersion: string | undefined): { credential
     throw new Error('its output is not JSON');
   }
   if (output?.kind !== 'ExecCredential' || output.apiVersion !== apiVersion)
-    throw new Error(`its output is not an ExecCredential of ${apiVersion}`);
+    throw new Error(`its output is not an ExecCredential with apiVersion ${apiVersion}`);
   const { token, clientCertificateData: cert, clientKeyData: key, expirationTimestamp } = output.status ?? {};
   if (!cert !== !key) throw new Error('it returned only one of clientCertificateData and clientKeyData');
   if (!token && !cert) throw new Error('it returned neither a token nor a certificate');
   const expiresAtMs = expirationTimestamp ? Date.parse(expirationTimestamp) : Number.POSITIVE_INFINITY;
-  if (Number.isNaN(expiresAtMs)) throw new Error('its expirationTimestamp is not a time');
+  if (Number.isNaN(expiresAtMs)) throw new Error('its expirationTimestamp is not a valid timestamp');
   return { credentials: { token: token || undefined, cert: cert || undefined, key: key || undefined }, expiresAtMs };
 }
