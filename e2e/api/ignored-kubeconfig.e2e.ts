@@ -49,7 +49,7 @@ test('a KUBECONFIG that names another user of the same cluster causes a warning'
     viewer,
     JSON.stringify({ ...rest, clusters, contexts, users: [{ ...users![0], user: { token: 't' } }] }),
   );
-  expect(inScript(viewer, 'get namespaces').stderr).toContain('KUBECONFIG names another user of that cluster');
+  expect(inScript(viewer, 'get namespaces').stderr).toContain('KUBECONFIG names a different user of the same cluster');
 });
 
 test("there is no warning if KUBECONFIG is the cluster's own kubeconfig, or if --dir is given", () => {

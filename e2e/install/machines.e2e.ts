@@ -127,7 +127,7 @@ test('commands run on the wrong machine or at the wrong time are refused with an
   expect(await refusal('m2', 'init')).toContain('a master already');
   expect(await refusal('m2', 'reset')).toContain('"trimast leave" first');
   expect(await refusal('w1', 'leave')).toContain('default/web');
-  expect(await refusal('w1', 'member', 'remove', 'm3')).toContain('run the command on a master, or give --kubeconfig');
+  expect(await refusal('w1', 'member', 'remove', 'm3')).toContain('run the command on a master, or pass --kubeconfig');
 });
 
 test('a worker that left and was reset rejoins under its name, as does a destroyed master', async () => {

@@ -76,7 +76,7 @@ test('a TLS handshake that times out fails with ServiceUnavailable and names the
   vi.advanceTimersByTime(connectTimeoutMs);
   expect(await failed).toMatchObject({
     reason: 'ServiceUnavailable',
-    message: `POST /x: not connected within ${connectTimeoutMs} ms`,
+    message: `POST /x: could not connect within ${connectTimeoutMs} ms`,
   });
   transport.close();
   server.close();

@@ -100,7 +100,7 @@ test('the leader recreates a deleted lease', async () => {
 test('timings that would allow two leaders are rejected', () => {
   const options = { client: new FakeApiClient(), lease, identity: 'a', logger };
   const times = { ...defaultElectionTimes, renewDeadlineMs: 15_000 };
-  expect(() => new LeaderElection({ ...options, times })).toThrow('longer than the deadline');
+  expect(() => new LeaderElection({ ...options, times })).toThrow('longer than the renew deadline');
 });
 
 test.each([1, 2, 3])('there are never two leaders, despite delayed and lost requests: seed %i', async (seed) => {

@@ -22,7 +22,7 @@ test('options take precedence over the environment, and TRIMAST_DIR over detecte
 });
 
 test('says what to do when no single cluster can be chosen', () => {
-  expect(() => choose({ dir: '/a', kubeconfig: '/b' }, {})).toThrow('give one of them');
+  expect(() => choose({ dir: '/a', kubeconfig: '/b' }, {})).toThrow('pass only one of them');
   expect(() => choose({}, { machine: 'worker' })).toThrow('run the command on a master');
   expect(() => choose({}, { machine: 'closed' })).toThrow('as root');
   expect(() => choose({}, {})).toThrow('no cluster in /repo/.trimast: create one with "trimast up"');

@@ -22,10 +22,12 @@ test('refuses if the cluster has a leader, a quorum or only one master, or if th
   expect(refusalByLife({ name: 'm3', others: situation.others, leader: undefined })).toBeUndefined();
   expect(refusalByLife({ name: 'm3', others, leader: 'm3' })).toContain('nothing needs recovery');
   expect(refusalByLife({ name: 'm3', others, leader: 'm1' })).toContain('"trimast join"');
-  expect(refusalByLife({ name: 'm3', others, leader: undefined })).toContain('m1 answers, which with m3 is a majority');
+  expect(refusalByLife({ name: 'm3', others, leader: undefined })).toContain(
+    'm1 is up, and together with m3 that is a majority',
+  );
   expect(refusalByLife({ name: 'm3', others: [], leader: undefined })).toContain('the only master');
   const blank = { name: 'm3', others, leader: undefined, isBlank: true };
-  expect(refusalByLife(blank)).toBe('m3 has no data: run this on a master that has its disk, such as m1');
+  expect(refusalByLife(blank)).toBe('m3 has no data: run this command on a master that still has its data, such as m1');
   const five = [alive, silent('m2'), silent('m4'), silent('m5')];
   expect(refusalByLife({ name: 'm3', others: five, leader: undefined })).toBeUndefined();
 });

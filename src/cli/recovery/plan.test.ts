@@ -75,6 +75,8 @@ describe('planRecovery with data that was set aside', () => {
     const all = [...current, aside('m2', { state: 'damaged', problemReason: 'format' })];
     expect(planRecovery(all, 'c')).toMatchObject({ reason: expect.stringContaining('newer version') });
     expect(planRecovery(all, 'c', '/data/m1')).toMatchObject({ from: current[0] });
-    expect(planRecovery(all, 'c', '/data/m2')).toMatchObject({ reason: expect.stringContaining('Usable: /data/m1') });
+    expect(planRecovery(all, 'c', '/data/m2')).toMatchObject({
+      reason: expect.stringContaining('usable data: /data/m1'),
+    });
   });
 });

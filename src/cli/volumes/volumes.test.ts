@@ -203,7 +203,7 @@ it('ignores a reported orphan that is malformed or has since got a volume or cla
   const others = [{ ...orphan, handle: 'v' }, { ...orphan, name: 'pvc-c1' }, { ...orphan, name: '\u001b[2J' }, null];
   expect(findOrphans(facts({ claims: [waiting], csiNodes: [reporting('a', orphan, ...others)] }))).toEqual([orphan]);
   const twice = facts({ csiNodes: [reporting('a', orphan), reporting('b', orphan)] });
-  expect(() => orphanNamed('pvc-old', twice)).toThrow('name one of a/pvc-old, b/pvc-old');
+  expect(() => orphanNamed('pvc-old', twice)).toThrow('specify one of a/pvc-old, b/pvc-old');
   expect(orphanNamed('b/pvc-old', twice).node).toBe('b');
   expect(() => orphanNamed('', twice)).toThrow('there is no orphaned volume');
 });
@@ -225,7 +225,7 @@ it('an orphan can be adopted only by a new claim or by the claim that lost it', 
 it('the volume of a renamed node can be adopted, but not deleted', () => {
   const moved = { ...orphan, name: 'pv', handle: 'v', node: 'b' };
   expect(planAdoption(moved, { namespace: 'shop', name: 'new' }, facts()).volume.metadata?.name).toBe('adopted-v');
-  expect(() => planDeletion(moved, facts(), 'uid')).toThrow('it may be the only copy');
+  expect(() => planDeletion(moved, facts(), 'uid')).toThrow('this may be the only copy');
 });
 
 it('explain names the backup and the restore command if the node is down or gone, the data is missing, or the claim is Lost', () => {
@@ -257,7 +257,7 @@ it('explain names the backup and the restore command if the node is down or gone
 
 it('explain says that a claim is bound even if the user may not list its volume', () => {
   expect(explainClaim(claim, facts({ volumes: [], snapshots: [] }))).toEqual([
-    'Claim "data" is bound to volume pv. Either you may not list PersistentVolumes, or that one was just deleted.',
+    'Claim "data" is bound to volume pv. Either you may not list PersistentVolumes, or that volume was just deleted.',
     'It is used by pod web-0 (on a).',
   ]);
 });

@@ -184,10 +184,10 @@ describe('kubeconfigs', () => {
   });
 
   it.each([
-    [{ 'auth-provider': { name: 'oidc' } }, {}, 'auth-provider is not supported'],
-    [{ username: 'a', password: 'b' }, {}, 'username is not supported'],
-    [{ token: 't', as: 'viewer' }, {}, 'as is not supported'],
-    [{ token: 't' }, { 'proxy-url': 'http://proxy.invalid' }, 'proxy-url is not supported'],
+    [{ 'auth-provider': { name: 'oidc' } }, {}, '"auth-provider" is not supported'],
+    [{ username: 'a', password: 'b' }, {}, '"username" is not supported'],
+    [{ token: 't', as: 'viewer' }, {}, '"as" is not supported'],
+    [{ token: 't' }, { 'proxy-url': 'http://proxy.invalid' }, '"proxy-url" is not supported'],
     [{ 'client-certificate': 'admin.crt' }, {}, 'client-key is not'],
     [{ exec: { command: 'sh', apiVersion: 'client.authentication.k8s.io/v1alpha1' } }, {}, 'exec.apiVersion'],
   ])('user %j with cluster %j is rejected', (user, clusterFields, message) => {
