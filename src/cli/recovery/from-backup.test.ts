@@ -111,7 +111,7 @@ test('the keys file selects the cluster, and keys of another cluster are rejecte
   await expect(revisionIn(dir)).rejects.toThrow('there is no backup in');
   const name = await write(openTarget(dir), 'a', 1, 2020);
   await write(openTarget(dir), 'b', 2, 2021);
-  await expect(revisionIn(dir)).rejects.toThrow('clusters a, b');
+  await expect(revisionIn(dir)).rejects.toThrow('clusters (a, b)');
   expect(await revisionIn(dir, writeKeys('a'))).toBe(1);
   await expect(revisionIn(dir, writeKeys('c'))).rejects.toThrow('no backup of cluster c');
   await expect(revisionIn(join(dir, name), writeKeys('b'))).rejects.toThrow('keys of cluster b');
