@@ -143,7 +143,10 @@ export class Session {
     this.#send({ message: { case: 'masters', value: { addresses } } }).catch((error: unknown) => this.fail(error));
   }
 
-  /** Sends the revocations, but only after Welcome. Until then this master may be behind the agent's previous one. */
+  /**
+   * Sends the list of revoked identities if it has changed. It waits for Welcome, because until then this master may be
+   * behind the master that the agent used before.
+   */
   tellRevocations(): void {
     const revoked = this.#options.revocations();
     if (!this.#isWelcome || !revoked || revoked === this.#sentRevocations) return;

@@ -17,7 +17,7 @@ export class TouchedLog {
 
   touch(item: Item, revision: number): void {
     const latest = Math.max(revision, this.#revisions.get(item) ?? 0);
-    // Deleted first, so that the map's order is that of the last change.
+    // Delete the item first, so that the map stays ordered by last change.
     this.#revisions.delete(item);
     this.#revisions.set(item, latest);
     evictOldest(this.#revisions, this.#capacity, this.#forgets);

@@ -24,7 +24,7 @@ export function reverseAddress(labels: Labels): string | undefined {
   return addressKey(parts.join('').replace(/(....)(?=.)/g, '$1:'));
 }
 
-/** `1-2-3-4` → `1.2.3.4`, `2001-db8--1` → `2001:db8::1`, as in names of pods. */
+/** Parses the address in a pod's DNS name: `1-2-3-4` → `1.2.3.4`, `2001-db8--1` → `2001:db8::1`. */
 export function dashedAddress(label: string): string | undefined {
   const asIPv4 = label.replaceAll('-', '.');
   if (isIPv4(asIPv4)) return asIPv4;

@@ -68,7 +68,7 @@ const { record: codecOf, name: nameCodec } = packet as unknown as {
   name: Codec;
 };
 
-/** The whole message, at most `maxBytes` long. */
+/** Encodes the whole response, truncated to at most `maxBytes`. */
 export function encodeAnswer(query: Query, answer: Answer, maxBytes: number): Buffer {
   const { questionEnd, edns } = query;
   query.bytes.copy(scratch, headerBytes, headerBytes, questionEnd);

@@ -14,7 +14,7 @@ const serviceLabel = 'kubernetes.io/service-name';
 export class ServiceIndex {
   readonly #view: NetworkView;
   readonly #slices = new Map<string, Map<string, EndpointSlice>>();
-  /** Cluster addresses → `namespace/name`. */
+  /** Maps a cluster IP to its Service's `namespace/name`. */
   readonly #services = new Map<string, string>();
   /**
    * Maps the address of a ready endpoint to `hostname.name.namespace`, per slice. The dashed address replaces a missing
@@ -55,8 +55,8 @@ export class ServiceIndex {
   }
 
   /**
-   * Returns `name.namespace` of the Service with this cluster IP, or else `hostname.name.namespace` of each endpoint
-   * with this address.
+   * Returns `name.namespace` of the Service with this cluster IP, or else `hostname.name.namespace` of each ready
+   * endpoint with this address. An endpoint without a hostname is included only if its Service is headless.
    */
   namesOf(address: string): string[] {
     const key = addressKey(address);

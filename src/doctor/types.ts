@@ -25,7 +25,7 @@ export interface Finding {
 export interface Member {
   readonly role: 'master' | 'node';
   readonly name: string;
-  /** Without a port. */
+  /** The member's address, without a port. */
   readonly address: string;
 }
 
@@ -35,7 +35,7 @@ export interface Target {
   readonly port: number;
   /** The far end of the VXLAN or WireGuard tunnel to `host`. If present, the tunnel is probed instead of the port. */
   readonly tunnelAddress?: string;
-  /** The tunnel's UDP port, unless it is VXLAN's. */
+  /** The tunnel's UDP port. Absent for VXLAN's default port. */
   readonly tunnelPort?: number;
 }
 
@@ -43,7 +43,7 @@ export interface PathProbe extends Target {
   /** `timeout`, `silent` (connected, but no answer), or an error code such as `ECONNREFUSED`. */
   readonly error?: string;
   readonly roundTripMs?: number;
-  /** Present when small packets arrive and large ones do not: the largest size that did. */
+  /** The largest packet size that arrived. Present only when small packets arrive and large ones do not. */
   readonly largestPacketBytes?: number;
 }
 

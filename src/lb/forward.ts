@@ -1,5 +1,5 @@
 /**
- * Joins a client's connection to a backend, and tries the next backend for as long as the client has had no response.
+ * Joins a client's connection to a backend. If the backend fails before it has responded, the next backend is tried.
  */
 import { connect, type Socket } from 'node:net';
 import type { Logger } from '../lib/logger.ts';

@@ -14,7 +14,7 @@ export interface Doubt {
   readonly ageMs: number;
   /** Whether this master's last probe of the node failed too. */
   readonly isMissed: boolean;
-  /** Milliseconds since this master heard the node, or negative for never. */
+  /** Milliseconds since this master last heard from the node, or a negative number if it never has. */
   readonly heardMs: number;
 }
 

@@ -52,7 +52,9 @@ export class Suspicions {
     return this.#suspects;
   }
 
-  /** Nodes that other nodes do not reach, or whose own link is down, whether this master reaches them or not. */
+  /**
+   * The nodes that most of their watchers cannot reach, or whose own link is down, even if this master can reach them.
+   */
   get cutOff(): ReadonlySet<string> {
     if (this.#doubted.size === 0 && this.#withoutLink.size === 0) return new Set();
     const reporters = new Map([...this.#doubted].map(([name, { reports }]) => [name, new Set(reports.keys())]));

@@ -21,7 +21,7 @@ const maxRecords = 4_096;
 
 /**
  * `question` is the name, type and class that were sent, which the response must repeat exactly. Returns undefined if
- * it is malformed or does not match.
+ * the response is malformed or does not match.
  */
 export function readUpstreamAnswer(bytes: Buffer, id: number, question: Buffer): UpstreamAnswer | undefined {
   const start = headerBytes + question.length;

@@ -1,4 +1,4 @@
-/** Whether host firewalls let pod traffic pass. The ports between machines are probed by `ports.ts`. Pure. */
+/** Checks whether host firewalls let pod traffic pass. The ports between machines are probed by `ports.ts`. Pure. */
 import {
   closedToPods,
   describeClosed,

@@ -1,4 +1,4 @@
-/** Whether every member reaches the ports that it needs on the others. Pure. */
+/** Checks whether every member can reach the ports that it needs on the others. Pure. */
 import { openPortsCommand } from '../../network/firewall/advice.ts';
 import { tunnelPort } from '../../network/pods/plan.ts';
 import { findingsOf, label } from '../findings.ts';

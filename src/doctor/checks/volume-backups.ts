@@ -1,4 +1,7 @@
-/** Reports failed and stale volume backups, and S3 keys given to nodes that can also access the state backups. Pure. */
+/**
+ * Reports failed, stale and suspended volume backups, and S3 keys given to nodes that can also access the state
+ * backups. Pure.
+ */
 import { sharedKeysAnnotation, sharedKeysRemedy } from '../../api/volume-backups/shared-keys.ts';
 import { type BackupObjects, healthOf } from '../../backup/volumes/health.ts';
 import { holdAdvice, isHeld } from '../../backup/volumes/hold.ts';

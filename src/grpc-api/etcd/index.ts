@@ -49,7 +49,8 @@ export interface EtcdApiOptions {
   /** If absent, every client in `etcdClientOrganizations` may call every method. */
   readonly entrance?: EtcdEntrance | undefined;
   /**
-   * Ends watches when this master becomes stale. If absent, losing the leader ends only the streams that require one.
+   * Ends watches when this master becomes stale. If absent, losing the leader ends only the streams whose clients
+   * require a leader.
    */
   readonly serving?: Serving | undefined;
   readonly userLimits?: EtcdUserLimits | undefined;

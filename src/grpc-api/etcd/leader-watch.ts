@@ -1,6 +1,6 @@
 /**
- * Implements `hasleader: true` (etcd's `WithRequireLeader`). Such calls are rejected while there is no leader, and
- * their streams end if there has been none for a while. Clients thus leave a partitioned member.
+ * Implements `hasleader: true` (etcd's `WithRequireLeader`). Calls with this header are rejected while there is no
+ * leader, and their streams end after `leaderlessLimitMs` without a leader. Clients thus leave a partitioned member.
  */
 import type { Call, Method } from '../../lib/lean-grpc/index.ts';
 import type { Proposer } from '../../raft/types.ts';
@@ -9,7 +9,7 @@ import { leaderlessLimitMs } from './limits.ts';
 
 export type LeaderSource = Pick<Proposer<unknown>, 'leadership' | 'onLeadership'>;
 
-/** Wraps the methods, so that they reject calls that require a leader while there is none. */
+/** Wraps the methods, so that a call that requires a leader is rejected while there is no leader. */
 export function requiringLeader(source: LeaderSource, methods: readonly [string, Method][]): Map<string, Method> {
   const { status, message } = etcdError('noLeader');
   const refuses = (call: Call): boolean => {

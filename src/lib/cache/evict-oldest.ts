@@ -1,4 +1,4 @@
-/** The fraction of its capacity that a full collection evicts at once. */
+/** The fraction of a full collection's capacity that is evicted at once. */
 const forgottenPart = 1 / 16;
 
 /**
