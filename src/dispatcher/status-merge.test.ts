@@ -11,7 +11,7 @@ describe('extended resources that were patched onto a Node', () => {
   };
   const patched = { ...reported, capacity: { ...reported.capacity, 'a.com/dongle': '5', 'hugepages-1Gi': '1Gi' } };
 
-  it('survive a report and become allocatable', () => {
+  it("survive the agent's status report and become allocatable", () => {
     expect(lacksAllocatable(patched, reported)).toBe(true);
     const merged = mergeNodeStatus(patched, reported);
     expect(merged.capacity).toEqual({ ...reported.capacity, 'a.com/dongle': '5' });

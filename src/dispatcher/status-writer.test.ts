@@ -15,7 +15,7 @@ const event = (name: string, more: object = {}) => ({
   ...{ firstTimestamp: time, lastTimestamp: time, count: 1, ...more },
 });
 
-test("creates a batch's events together, but rejects or updates each one individually", async () => {
+test('creates the events of a batch in one call, rejects only the invalid ones, and updates the count of a repeated event', async () => {
   const { client } = await createTestApi();
   const createEvents = vi.spyOn(client, 'createEvents' as never);
   const writer = new StatusWriter({

@@ -146,7 +146,7 @@ describe('cluster names', () => {
     expect(await starting.line(`nothing.default.${S}`, 'A')).toBe('SERVFAIL');
   });
 
-  it('reflect added and removed Services', async () => {
+  it('reflect changes to Services and EndpointSlices', async () => {
     const changing = new TestCluster(told);
     const name = `later.default.${S}`;
     expect(await changing.line(name, 'A')).toMatch(/^NXDOMAIN/);
@@ -232,14 +232,17 @@ describe('response size', () => {
     [100, 512],
     [900, 900],
     [4_096, 1_232],
-  ])('over UDP with EDNS %s: truncated at a record boundary to at most %s bytes, with TC set', async (edns, limit) => {
-    const bytes = await large.raw(question(name, 'A', edns));
-    const answer = packet.decode(bytes!);
-    expect(bytes!.length).toBeLessThanOrEqual(limit);
-    expect(bytes!.length).toBeGreaterThan(limit - 32);
-    expect(answer.flag_tc).toBe(true);
-    expect(answer.additionals).toHaveLength(edns === undefined ? 0 : 1);
-  });
+  ])(
+    'over UDP with EDNS size %s: truncated at a record boundary to at most %s bytes, with TC set',
+    async (edns, limit) => {
+      const bytes = await large.raw(question(name, 'A', edns));
+      const answer = packet.decode(bytes!);
+      expect(bytes!.length).toBeLessThanOrEqual(limit);
+      expect(bytes!.length).toBeGreaterThan(limit - 32);
+      expect(answer.flag_tc).toBe(true);
+      expect(answer.additionals).toHaveLength(edns === undefined ? 0 : 1);
+    },
+  );
 
   it('over TCP: not truncated', async () => {
     const answer = await large.ask(name, 'A', { tcp: true });

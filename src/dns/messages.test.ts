@@ -22,7 +22,7 @@ const answerOf = async (bytes: Buffer) => {
 };
 
 describe('a query', () => {
-  it('is dropped if it is too short, too long or a response', async () => {
+  it('is dropped if it is too short or too long, or if it is really a response', async () => {
     expect(await answerOf(good().subarray(0, 11))).toBeUndefined();
     expect(await answerOf(changed(2, 0x81)), 'an answer').toBeUndefined();
     expect(await answerOf(Buffer.concat([good(), Buffer.alloc(2_000)]))).toBeUndefined();
@@ -109,14 +109,14 @@ describe('an upstream response', () => {
     expect(negative(undefined)).toMatchObject({ rcode: 3, ttl: 0 });
   });
 
-  it('is rejected if its ID or question differs, or if it is a query or cut short', () => {
+  it("is rejected if its ID or question differs from the query's, if it is not a response, or if it is incomplete", () => {
     expect(readUpstreamAnswer(answer(), 8, asked)).toBeUndefined();
     expect(readUpstreamAnswer(answer(), 7, question('example.com', 'A').subarray(headerBytes))).toBeUndefined();
     expect(readUpstreamAnswer(question('example.org', 'A'), 7, asked)).toBeUndefined();
     expect(readUpstreamAnswer(answer().subarray(0, 50), 7, asked)).toBeUndefined();
   });
 
-  it('of arbitrary bytes never throws or yields out-of-range offsets', () => {
+  it('with corrupted bytes is parsed without an exception or out-of-range offsets', () => {
     fc.assert(
       fc.property(mutated(answer()), (bytes) => {
         const read = readUpstreamAnswer(bytes, 7, asked);

@@ -165,7 +165,7 @@ describe('forwarding', () => {
     expect(asked).toEqual(['example.org']);
   });
 
-  it('sends stub domains to their own servers, by longest match', async () => {
+  it("sends queries for stub domains to those domains' servers, by longest match", async () => {
     const [general, corp, inner] = await Promise.all([
       upstream(address('192.0.2.1')),
       upstream(address('192.0.2.2')),

@@ -7,7 +7,7 @@ import { createServer } from 'node:tls';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createInspector, maxProbedNodes, nodeTargets } from './inspect-host.ts';
 
-it('createInspector shares measurements between concurrent calls, reports those that fail, and leaves no file', async () => {
+it('createInspector shares measurements between concurrent calls, reports failed measurements, and leaves no file', async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'trimast-doctor-'));
   const address = '127.0.0.1';
   const server = createServer().listen(0, address);

@@ -98,22 +98,25 @@ describe('unary methods', () => {
     expect(api.all(configMaps)).toHaveLength(1);
   });
 
-  test('an unknown propagation policy deletes nothing', async () => {
+  test('a delete with an unknown propagation policy is rejected and deletes nothing', async () => {
     await api.create(configMaps, configMap('a'));
     const request = { resource: configMaps, key: key('a'), propagationPolicy: 7 as never };
     await expect(client.unary(method.delete, request)).rejects.toMatchObject({ code: grpc.status.INVALID_ARGUMENT });
     expect(api.all(configMaps)).toHaveLength(1);
   });
 
-  test.each([ObjectForm.JSON, ObjectForm.STRUCT])('pages of large objects stay below 4 MiB (form %i)', async (form) => {
-    for (const name of 'abcdef') await api.create(configMaps, configMap(name, { data: 'x'.repeat(900_000) }));
-    const sizes: number[] = [];
-    for await (const { items } of client.serverStream(method.list, { resource: configMaps, form }))
-      sizes.push(items.length);
-    expect(sizes).toEqual([3, 3]);
-  });
+  test.each([ObjectForm.JSON, ObjectForm.STRUCT])(
+    'a list of large objects is split into several messages (form %i)',
+    async (form) => {
+      for (const name of 'abcdef') await api.create(configMaps, configMap(name, { data: 'x'.repeat(900_000) }));
+      const sizes: number[] = [];
+      for await (const { items } of client.serverStream(method.list, { resource: configMaps, form }))
+        sizes.push(items.length);
+      expect(sizes).toEqual([3, 3]);
+    },
+  );
 
-  test("create, get, update, patch and delete reach the API as the certificate's user", async () => {
+  test('create, get, update, patch and delete reach the API, and the user is taken from the client certificate', async () => {
     const created = await client.unary(method.create, {
       resource: configMaps,
       object: json(configMap('a', { x: '1' })),
@@ -211,7 +214,7 @@ describe('unary methods', () => {
     await expect(client.unary(method.create, request)).rejects.toMatchObject({ code: grpc.status.INVALID_ARGUMENT });
   });
 
-  test('a caller without a certificate is refused in the handshake', async () => {
+  test("a client that has neither a certificate nor the cluster's CA cannot connect", async () => {
     const stranger = new GrpcClient(ResourceService, address, grpc.credentials.createSsl());
     await expect(stranger.unary(method.get, {}, { deadline: Date.now() + 2_000 })).rejects.toMatchObject({
       code: grpc.status.UNAVAILABLE,
@@ -221,7 +224,7 @@ describe('unary methods', () => {
 });
 
 describe('list', () => {
-  test("streams pages that carry the list's resource version", async () => {
+  test('streams pages that all carry the same resource version', async () => {
     const list = api.list.bind(api);
     // The fake client has no pagination, so this adds it, with the next index as the continue token.
     api.list = async <T extends TypedObject>(resource: GroupVersionResource, options: ListOptions = {}) => {
@@ -253,7 +256,7 @@ describe('watch', () => {
     event.object && parsed(event.object).metadata?.name,
   ];
 
-  test('without a version, sends the existing objects, a bookmark and then live events', async () => {
+  test('without a resource version, sends the existing objects, a bookmark and then live events', async () => {
     await api.create(configMaps, configMap('a'));
     const stream = client.serverStream(method.watch, { resource: configMaps, namespace: 'default' });
     const events = stream[Symbol.asyncIterator]();
@@ -268,7 +271,7 @@ describe('watch', () => {
     stream.cancel();
   });
 
-  test('a version that has expired is OUT_OF_RANGE', async () => {
+  test('an expired resource version fails with OUT_OF_RANGE', async () => {
     const first = await api.create<TypedObject>(configMaps, configMap('a'));
     await api.create(configMaps, configMap('b'));
     api.compact();

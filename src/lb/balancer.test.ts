@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Balancer } from './balancer.ts';
 
 describe('Balancer', () => {
-  it('prefers a healthy backend, however many connections it has', () => {
+  it('prefers a healthy backend with a connection to an unhealthy one without any', () => {
     const balancer = new Balancer(['a', 'b']);
     balancer.setHealthy('b', true);
     balancer.opened('b');

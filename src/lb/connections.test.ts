@@ -45,7 +45,7 @@ async function start() {
   return { conversations, ask };
 }
 
-test('finish closes an idle connection at once, and a connection with a pending response after that response', async () => {
+test('finish() closes an idle connection at once, and a connection with a pending response after that response', async () => {
   const { conversations, ask } = await start();
   const idle = await ask('a');
   idle.backend.write('A');
@@ -59,7 +59,7 @@ test('finish closes an idle connection at once, and a connection with a pending 
   await finished;
 });
 
-test('finish times out while a response is pending, and cut then closes the connection', async () => {
+test('finish() times out while a response is pending, and cut() then closes the connection', async () => {
   const { conversations, ask } = await start();
   const { socket } = await ask('a');
   await conversations.finish(1);

@@ -257,7 +257,7 @@ describe('startLoadBalancer', () => {
     expect(closed).toBe(false);
   });
 
-  it('keeps a master with late health checks healthy, and prefers it to one that is not ready', async () => {
+  it('treats a master with late health checks as healthy, and prefers it to a master that is not ready', async () => {
     const [unready, busy, quick] = await Promise.all(['unready', 'busy', 'quick'].map((name) => startMaster(name)));
     unready!.ready = false;
     const limits = { checkIntervalMs: 10, checkTimeoutMs: 200, unresponsiveMs: 3_600_000 };
@@ -349,7 +349,7 @@ describe('startLoadBalancer', () => {
     await expect(get(balancer, '/name')).rejects.toThrow();
   });
 
-  it('names the address in the error when it is in use', async () => {
+  it('fails with an error that names the listen address if that address is in use', async () => {
     const master = await startMaster('a');
     await expect(
       startLoadBalancer({ listen: master.address, backends: [master], tls: pki.files('admin') }, silentLogger),
@@ -358,7 +358,7 @@ describe('startLoadBalancer', () => {
 });
 
 describe('parseAddress', () => {
-  it('reads host:port and [v6]:port, and refuses the rest', () => {
+  it('parses host:port and [v6]:port, and rejects malformed addresses', () => {
     expect(parseAddress('10.0.0.1:6443')).toEqual({ host: '10.0.0.1', port: 6443 });
     expect(parseAddress('[::1]:0')).toEqual({ host: '::1', port: 0 });
     for (const wrong of ['', 'host', 'host:', 'host:70000', '::1:80', 'a b:1'])

@@ -6,7 +6,7 @@ import { mergeBackends } from './merge-backends.ts';
 
 const at = (name: string, address: string) => ({ name, address });
 
-test('mergeBackends uses the configured backends until masters are discovered, then keeps the rest as spares', () => {
+test('mergeBackends uses the configured backends until masters are discovered, then keeps other configured addresses as spares', () => {
   const configured = [at('a', 'h1:1'), at('b', 'h2:1')];
   expect(mergeBackends([], configured).map(({ spare }) => spare)).toEqual([false, false]);
   expect(mergeBackends([at('a', 'h9:1'), at('c', 'h2:1')], configured)).toEqual([

@@ -5,7 +5,7 @@ import { takeAddress } from './take-address.ts';
 test.each([
   ['EADDRINUSE', /EADDRINUSE; is another program using it\?$/],
   ['EACCES', /EACCES$/],
-])('takeAddress suggests another program only for an address in use (%s)', async (code, message) => {
+])('takeAddress asks whether another program uses the address only for EADDRINUSE (%s)', async (code, message) => {
   const server = createServer();
   vi.spyOn(server, 'listen').mockImplementation(() => {
     server.emit('error', Object.assign(new Error(code), { code }));

@@ -36,7 +36,7 @@ describe('a node is suspect', () => {
     expect(judge({ n7: doubt(watchers) }, many)).toEqual(['n7']);
   });
 
-  it('unless it was heard after the first report and its next heartbeat is not overdue', () => {
+  it('unless this master heard from it after the first report and its next heartbeat is not overdue', () => {
     expect(judge({ a: doubt(['b', 'c'], { ageMs: 5_000, heardMs: 1_000 }) })).toEqual([]);
     expect(judge({ a: doubt(['b', 'c'], { ageMs: 5_000, heardMs: 2_600 }) })).toEqual(['a']);
     expect(judge({ a: doubt(['b', 'c'], { heardMs: -1 }) })).toEqual(['a']);

@@ -44,7 +44,7 @@ async function look(): Promise<void> {
   for (let i = 0; i < 20; i++) await Promise.resolve();
 }
 
-it('probes a node that its watchers cannot reach, reports it, and clears it when it responds', async () => {
+it('probes a node that its watchers cannot reach, marks it as suspect, and clears the suspicion when it responds', async () => {
   const suspicions = start();
   gone.add('c');
   suspicions.reported('a', ['c']);
@@ -59,7 +59,7 @@ it('probes a node that its watchers cannot reach, reports it, and clears it when
   expect(told).toEqual(['c', '']);
 });
 
-it('probes nothing without reports, or after the reports are withdrawn or expire', async () => {
+it('probes nothing without reports, clears a suspicion when its reports are withdrawn or expire, and then stops probing', async () => {
   const suspicions = start();
   suspicions.reported('a', []);
   await look();

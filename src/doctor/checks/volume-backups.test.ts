@@ -12,13 +12,13 @@ const objects = {
   ],
 };
 
-test('doctor warns about a claim whose backups a restore has suspended', () => {
+test('doctor warns about a claim whose backups were suspended by a restore', () => {
   expect(checkVolumeBackups(objects, 0)).toMatchObject([
     { severity: 'warning', message: expect.stringContaining('shop/a are suspended') },
   ]);
 });
 
-test('the trimast_volume_backup_held gauge lists claims whose backups a restore has suspended', () => {
+test('the trimast_volume_backup_held gauge lists claims whose backups were suspended by a restore', () => {
   const samples = new Map<string, unknown>();
   const sampled = ({ name }: { name: string }, read: () => unknown) => samples.set(name, read());
   addBackupMetrics(

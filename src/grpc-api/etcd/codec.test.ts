@@ -280,7 +280,7 @@ test('encodes a large value with a multi-byte length', () => {
   expect(fromBinary(RangeResponseSchema, Uint8Array.from(writer.finish())).kvs[0]!.value.length).toBe(300_000);
 });
 
-test('a lazily encoded response has the same bytes, also inside other messages', () => {
+test('large range results inside a transaction response are encoded lazily and decode to the same items', () => {
   const rest: Partial<KeyValue>[] = [
     {},
     { leaseId: 1n << 62n },
@@ -341,7 +341,7 @@ test('encodes watch events', () => {
   );
 });
 
-test('each result of a transaction has the revision that its operation saw', () => {
+test('the results of a transaction report the old revision before its first write, and the new revision from then on', () => {
   const results: OperationResult[] = [
     { type: 'range', items: [], more: false, count: 0 },
     { type: 'delete', deleted: 0 },

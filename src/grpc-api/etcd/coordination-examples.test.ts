@@ -53,7 +53,7 @@ test('a lock has at most one holder at a time', async () => {
   expect([most, holding]).toEqual([1, 0]);
 });
 
-test('candidates lead in turn, and the current leader can be queried', async () => {
+test('each candidate becomes leader once, and the current leader can be queried', async () => {
   const led: string[] = [];
   const candidate = (name: string) =>
     lead(etcd, 'office', name, async () => void led.push(await leaderOf(etcd, 'office')));
@@ -61,7 +61,7 @@ test('candidates lead in turn, and the current leader can be queried', async () 
   expect(led.sort()).toEqual(['a', 'b', 'c']);
 });
 
-test('each job is done once, and one whose worker dies is done by another', async () => {
+test('each job is done once, and a job whose worker dies or fails is done by another worker', async () => {
   const done: string[] = [];
   const worker = async (count: number) => {
     while (count-- > 0) await work(etcd, 'mail', async (text: string) => void done.push(text));

@@ -230,7 +230,7 @@ describe('KV', () => {
 describe('Kubernetes objects', () => {
   const range = { key: bytes('/registry/core/pods/a') };
 
-  test('can be read, but are protected from every kind of write', async () => {
+  test('can be read, but not written through Put, DeleteRange, Txn, Lock, Unlock or Resign', async () => {
     const kv = client(KV);
     await memory.store.transact({
       compare: [],
@@ -269,7 +269,7 @@ describe('Kubernetes objects', () => {
     expect([(await kv.unary(KV.method.range, range)).count, hash.length > 0]).toEqual([1n, true]);
   });
 
-  test('do not restrict keys just outside their prefix', async () => {
+  test('are protected without affecting keys just outside their prefix', async () => {
     for (const key of ['/registry', '/registry0', '/registryx/a', 'registry/a', '/trimas']) await put(key);
     const { deleted } = await client(KV).unary(KV.method.deleteRange, {
       key: bytes('/registry0'),
@@ -405,7 +405,7 @@ test('a range response of more than 64 MiB is delivered, and other calls on the 
   expect([kvs.length, kvs.every((one) => value.equals(one.value))]).toEqual([66, true]);
 });
 
-test('a call that requires a leader is rejected immediately while there is none', async () => {
+test('a watch that requires a leader is rejected while there is no leader, but a serializable read succeeds', async () => {
   hasLeader = false;
   const metadata = new grpc.Metadata();
   metadata.set('hasleader', 'true');
@@ -484,7 +484,7 @@ describe('plain HTTP', () => {
     });
   });
 
-  test('a gateway watch sends one JSON line per response until the client disconnects', async () => {
+  test('a gateway watch sends one JSON line per response', async () => {
     const answer = await fetch(`http://${address}/v3/watch`, {
       method: 'POST',
       body: JSON.stringify({ create_request: { key: base64('a') } }),
@@ -611,7 +611,7 @@ describe('Lock and Election', () => {
 });
 
 describe('Cluster, Maintenance, Auth', () => {
-  test('lists, adds, updates, promotes and removes members', async () => {
+  test('lists, adds, updates and removes members, and rejects invalid promotions and peer URLs', async () => {
     const cluster = client(Cluster);
     const list = async () => (await cluster.unary(Cluster.method.memberList, { linearizable: true })).members;
     expect((await list()).map(({ ID, name, peerURLs, clientURLs }) => [ID, name, peerURLs, clientURLs])).toEqual([
@@ -637,7 +637,7 @@ describe('Cluster, Maintenance, Auth', () => {
     expect((await cluster.unary(Cluster.method.memberRemove, { ID: 77n })).members.length).toBe(2);
   });
 
-  test('serves status, hashes, alarms and leadership transfer', async () => {
+  test('serves status, hashes, alarms and leadership transfer, and rejects enabling downgrade or authentication', async () => {
     const maintenance = client(Maintenance);
     await put('a');
     expect(await maintenance.unary(Maintenance.method.status, {})).toMatchObject({
@@ -695,7 +695,7 @@ describe('trimast.kv.v1', () => {
     await once(stream, 'status');
   });
 
-  test('supports every kind of call and response', async () => {
+  test('answers range, transaction and delete calls, and reports refused calls and unknown outcomes', async () => {
     await put('a', '1');
     const compare = (value: string) => ({
       comparisons: [{ key: bytes('a'), operator: Operator.EQUAL, operand: { case: 'value', value: bytes(value) } }],

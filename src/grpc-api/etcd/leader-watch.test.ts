@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Call } from '../../lib/lean-grpc/index.ts';
 import { guardedCalls, type LeaderSource, requireLeader } from './leader-watch.ts';
 
-test('drops ended streams even while an older one is still open', () => {
+test('stops tracking ended streams even while an older stream is still open', () => {
   const source: LeaderSource = {
     leadership: () => ({ term: 1, leaderId: 1, isLeader: true }),
     onLeadership: () => () => undefined,

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { type Call, grpcStatus, type Method } from '../../lib/lean-grpc/index.ts';
 import { whileServing } from './serving-watches.ts';
 
-test('a stale master ends and refuses watches, and says "no leader" only to clients that require one', () => {
+test('a stale master ends and refuses watches, and reports "no leader" only to clients that require a leader', () => {
   const stale = new AbortController();
   const serving = { staleReason: () => 'cut off', watchSignal: () => stale.signal, onChange: () => () => undefined };
   let handled = 0;

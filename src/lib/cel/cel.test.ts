@@ -216,7 +216,7 @@ describe('compile errors', () => {
     expect(compileFault('self.name.matches("[")')).toContain('invalid matches argument');
   });
 
-  it('include syntax errors', () => {
+  it('include syntax errors and excessive nesting, but not long chains of ! or &&', () => {
     expect(compileFault('1 +')).toContain("ERROR: <input>:1:4: Syntax error: mismatched input '<EOF>' expecting");
     expect(compileFault('(1')).toContain("Syntax error: mismatched input '<EOF>' expecting ')'");
     expect(compileFault('1 2')).toContain("mismatched input '2' expecting <EOF>");
