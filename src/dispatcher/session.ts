@@ -97,7 +97,7 @@ export class Session {
       fail: (error) => this.fail(error),
     });
     this.#cancelHelloTimer = clock.setTimer(helloTimeoutMs, () =>
-      this.fail(new DispatchError(status.DEADLINE_EXCEEDED, `no Hello within ${helloTimeoutMs} ms`)),
+      this.fail(new DispatchError(status.DEADLINE_EXCEEDED, `the agent sent no Hello within ${helloTimeoutMs} ms`)),
     );
     call.on('data', (request: SessionRequest) => {
       call.pause();
@@ -218,7 +218,7 @@ export class Session {
     if (batch.updates.length > maxBatchUpdates)
       throw new DispatchError(
         status.INVALID_ARGUMENT,
-        `${batch.updates.length} updates in a batch; the limit is ${maxBatchUpdates}`,
+        `the status batch has ${batch.updates.length} updates, but the limit is ${maxBatchUpdates}`,
       );
     this.#options.onSeen();
     if (this.#options.isBusy()) await this.#options.pace.turn();
@@ -241,10 +241,12 @@ function parseNode(bytes: Uint8Array, nodeName: string): Node {
   try {
     node = JSON.parse(Buffer.from(bytes).toString());
   } catch (error) {
-    throw new DispatchError(status.INVALID_ARGUMENT, 'the node in Hello is not valid JSON', { cause: error });
+    throw new DispatchError(status.INVALID_ARGUMENT, "the Node object in the agent's Hello is not valid JSON", {
+      cause: error,
+    });
   }
   if (typeof node !== 'object' || node === null || Array.isArray(node))
-    throw new DispatchError(status.INVALID_ARGUMENT, 'the node in Hello is not a JSON object');
+    throw new DispatchError(status.INVALID_ARGUMENT, "the Node in the agent's Hello is not a JSON object");
   const name = (node as Node).metadata?.name;
   if (name !== undefined && name !== nodeName)
     throw new DispatchError(

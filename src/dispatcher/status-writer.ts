@@ -197,7 +197,7 @@ export class StatusWriter {
   #requireOwn(pod: Pod): void {
     const { nodeName } = this.#options;
     if (pod.spec?.nodeName === nodeName) return;
-    throw new ApiError('Forbidden', `pod "${pod.metadata?.name}" is not on node "${nodeName}"`);
+    throw new ApiError('Forbidden', `pod "${pod.metadata?.name}" is not assigned to node "${nodeName}"`);
   }
 }
 

@@ -18,12 +18,12 @@ export function decodeObject(message: ResourceObject | undefined): KubernetesObj
     case 'json': {
       const value = parseJson(message.content.value, 'object');
       if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-        throw new ApiError('BadRequest', 'object: the JSON is not an object');
+        throw new ApiError('BadRequest', 'object: "json" must contain a JSON object');
       }
       return value as KubernetesObject;
     }
     default:
-      throw new ApiError('BadRequest', 'object: neither json nor struct is set');
+      throw new ApiError('BadRequest', 'object: either "json" or "struct" must be set');
   }
 }
 

@@ -192,7 +192,7 @@ export class BackendPool {
     if (backend.lifeline?.port === port && backend.lifeline.watching) return;
     backend.lifeline?.stop();
     backend.lifeline = new LifelineWatch(backend.host, port, () => {
-      this.eject(backend, 'its process has exited');
+      this.eject(backend, "the master's process has exited");
       resetClients(backend);
     });
   }

@@ -30,7 +30,7 @@ export class Balancer {
     if (names.length === 0) throw new RangeError('load balancer: no backend is configured');
     this.#entries = new Map(names.map((name) => [name, newEntry(name)]));
     if (this.#entries.size !== names.length) {
-      throw new RangeError(`load balancer: a backend is named twice: ${names.join(', ')}`);
+      throw new RangeError(`load balancer: backend names must be unique, but they are: ${names.join(', ')}`);
     }
   }
 

@@ -50,6 +50,7 @@ export const loadBalancerFields = {
     min: 0,
     max: largest,
     default: '5000',
-    meaning: "Closes a master's connections after this long silent or unready, if another master is ready.",
+    meaning:
+      'How long a master may be silent or unready before its connections are closed, if another master is ready.',
   },
 } satisfies FieldsOf<LoadBalancerConfig>;

@@ -22,7 +22,7 @@ export function forward(context: Forwarding, client: Socket, tried = new Set<str
   const { pool, logger } = context;
   const backend = pool.choose(tried);
   if (!backend) {
-    logger.warn({ tried: [...tried] }, 'no master accepts connections; client refused');
+    logger.warn({ tried: [...tried] }, "no master accepts connections, so a client's connection was reset");
     client.resetAndDestroy();
     return;
   }
@@ -61,7 +61,7 @@ export function forward(context: Forwarding, client: Socket, tried = new Set<str
 function dial({ host, port }: Backend): Socket {
   const upstream = connect({ host, port, allowHalfOpen: true, noDelay: true });
   const giveUp = () => {
-    if (upstream.connecting) upstream.destroy(new Error(`no connection within ${connectTimeoutMs} ms`));
+    if (upstream.connecting) upstream.destroy(new Error(`timed out after ${connectTimeoutMs} ms`));
   };
   // If this process was paused, the connection may have succeeded meanwhile. Its event is handled before `setImmediate`
   // fires.

@@ -93,7 +93,7 @@ function startCheckingBackends(config: LoadBalancerConfig, logger: Logger): { po
   const certificates = new ReloadingCertificates(config.tls, (problem) => logger.error({ problem }, 'certificates'));
   const pool = new BackendPool(config, certificates, logger);
   pool.configure(config.backends);
-  const stopReloading = certificates.onChange(() => logger.info('health checks use a new certificate'));
+  const stopReloading = certificates.onChange(() => logger.info('health checks now use a new certificate'));
   const stopRenewing = keepCertificates({ identities: [config.tls], masters: () => pool.addresses(), logger });
   return {
     pool,

@@ -24,7 +24,7 @@ export async function takeAddress(
     const isInUse = refusal.code === 'EADDRINUSE';
     if (!isInUse || performance.now() >= deadlineMs) {
       const hint = isInUse ? '; is another program using it?' : '';
-      throw new Error(`listen on ${host}:${port}: ${refusal.message}${hint}`, { cause: refusal });
+      throw new Error(`cannot listen on ${host}:${port}: ${refusal.message}${hint}`, { cause: refusal });
     }
     await setTimeout(retryMs);
   }

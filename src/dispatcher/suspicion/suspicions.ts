@@ -125,7 +125,10 @@ export class Suspicions {
     const silenceMs = (this.#options.heartbeatMs?.() ?? heartbeatIntervalMs) + heartbeatDelayMs;
     const next = suspects(doubts, new Ring(known), silenceMs);
     if (signal.aborted || next.join() === this.#suspects.join()) return;
-    logger.info({ suspects: next, before: this.#suspects }, 'nodes that new connections should avoid');
+    logger.info(
+      { suspects: next, before: this.#suspects },
+      'the set of suspect nodes, which new connections avoid, has changed',
+    );
     this.#suspects = next;
     onChange(next);
   }

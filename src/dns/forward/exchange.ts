@@ -61,7 +61,7 @@ export function exchangeTcp<T>(
     const chunks: Buffer[] = [];
     let size = 0;
     socket.on('error', reject);
-    socket.on('close', () => reject(new Error(`${show(server)} closed the connection`)));
+    socket.on('close', () => reject(new Error(`${show(server)} closed the connection without a complete response`)));
     socket.on('connect', () => {
       const length = Buffer.alloc(2);
       length.writeUInt16BE(message.length);

@@ -108,7 +108,10 @@ export class Forwarder {
         this.#cache.put(keyOf(outgoing), answer);
         return answer;
       } catch (error) {
-        this.#options.logger.debug({ server: server.address, reason: String(error) }, 'DNS server did not answer');
+        this.#options.logger.debug(
+          { server: server.address, reason: String(error) },
+          'query to an upstream DNS server failed',
+        );
         prefer(route.servers, server, false);
       }
     }

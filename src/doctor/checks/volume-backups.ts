@@ -12,7 +12,7 @@ import type { Finding } from '../types.ts';
 const { ok, warning } = findingsOf('backups');
 const maxProblems = 20;
 const remedy =
-  'Correct that, then run "trimast volume backup create -A". "kubectl get volumebackups -A" shows each claim';
+  'Fix the cause, then run "trimast volume backup create -A". "kubectl get volumebackups -A" shows the status of each claim';
 
 /** Problems with volume backups are only warnings, so they do not affect the exit code of `doctor`. */
 export function checkVolumeBackups(objects: BackupObjects, nowMs: number): Finding[] {
@@ -29,6 +29,6 @@ export function checkVolumeBackups(objects: BackupObjects, nowMs: number): Findi
     );
   if (findings.length === 0) findings.push(ok(`${backedUp} of ${claims} claims have a volume backup in ${to}`));
   if (to.startsWith('s3://') && objects.policy?.metadata?.annotations?.[sharedKeysAnnotation] === 'true')
-    findings.push(warning('nodes get bucket keys that also reach the state backups', sharedKeysRemedy(to)));
+    findings.push(warning('the S3 keys given to nodes can also access the state backups', sharedKeysRemedy(to)));
   return findings;
 }

@@ -94,7 +94,7 @@ export function maintenanceMethods(
         if (action === AlarmAction.ACTIVATE)
           throw new GrpcError(
             grpcStatus.failedPrecondition,
-            `etcdserver: alarm ${alarm === AlarmType.NOSPACE ? 'NOSPACE' : alarm} cannot be raised by hand: the only alarm is NOSPACE, and it is raised and cleared automatically`,
+            `etcdserver: alarm ${alarm === AlarmType.NOSPACE ? 'NOSPACE' : alarm} cannot be activated manually: the only alarm is NOSPACE, and it is raised and cleared automatically`,
           );
         // The alarm clears itself once space is available, so disarming it has no effect.
         return { header: header.message(), alarms: [] };
@@ -149,7 +149,7 @@ export function maintenanceMethods(
         if (action === DowngradeAction.CANCEL) return { header: header.message(), version: clusterVersion };
         throw new GrpcError(
           grpcStatus.unimplemented,
-          'etcdserver: there is no downgrade mode: install the other version on one member at a time',
+          'etcdserver: there is no downgrade mode: install the target version on one member at a time',
         );
       }),
     ],

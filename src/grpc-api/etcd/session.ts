@@ -71,7 +71,10 @@ function waitForDeletion(store: Store, key: string, signal: AbortSignal): Promis
       signal.removeEventListener('abort', aborted);
       settle();
     };
-    const aborted = () => end(() => reject(new StoreError('unavailable', 'the caller gave up')));
+    const aborted = () =>
+      end(() =>
+        reject(new StoreError('unavailable', 'the call was cancelled while waiting for the lock or leadership')),
+      );
     if (signal.aborted) {
       aborted();
       return;

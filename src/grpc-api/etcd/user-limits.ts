@@ -32,7 +32,7 @@ export class UserCounter {
   take(user: string): string | undefined {
     const count = this.#counts.get(user) ?? 0;
     if (count >= this.#limit)
-      return `etcdserver: too many requests: "${user}" has ${count} open ${this.#what} on this member, which is the limit`;
+      return `etcdserver: too many requests: user "${user}" has ${count} open ${this.#what} on this member, which is the limit`;
     this.#counts.set(user, count + 1);
     return undefined;
   }

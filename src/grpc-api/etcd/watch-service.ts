@@ -103,7 +103,7 @@ class WatchStream {
     if (range.end !== undefined && range.end !== '' && range.end <= range.key) return 'mvcc: watcher range is empty';
     if (watchId !== 0 && this.#watches.has(watchId)) return 'mvcc: duplicate watch ID provided on the WatchStream';
     if (this.#watches.size >= maxWatchesPerStream)
-      return `etcdserver: too many watches: this stream has ${maxWatchesPerStream}; open another stream`;
+      return `etcdserver: too many watches: this stream has reached the limit of ${maxWatchesPerStream}; open another stream`;
     return undefined;
   }
 

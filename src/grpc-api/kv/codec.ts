@@ -68,13 +68,14 @@ function readCall(reader: ProtoReader): StreamCall {
   }
   if (single) return { number, type: 'write', single: true, transaction: { compare: noCompares, success: [single] } };
   if (range) return { number, type: 'range', ...range };
-  if (!transaction) return { number, type: 'invalid', message: 'a call needs one of put, delete, transaction, range' };
+  if (!transaction)
+    return { number, type: 'invalid', message: 'a call must set one of "put", "delete", "transaction" or "range"' };
   const { compare, success, failure = [] } = transaction;
   if (Math.max(compare.length, success.length, failure.length) > maxTransactionOperations)
     return {
       number,
       type: 'invalid',
-      message: `a transaction may have at most ${maxTransactionOperations} comparisons, and as many operations in each branch`,
+      message: `a transaction may have at most ${maxTransactionOperations} comparisons, and at most ${maxTransactionOperations} operations in each branch`,
     };
   return { number, type: 'write', single: false, transaction };
 }
@@ -156,7 +157,7 @@ function readOperation(reader: ProtoReader): Operation {
     else if (reader.field === 3) operation = reader.message((inner) => readRange(inner).operation);
     else reader.skip();
   }
-  if (!operation) throw malformed('an operation needs one of put, delete, range');
+  if (!operation) throw malformed('an operation must set one of "put", "delete" or "range"');
   return operation;
 }
 

@@ -101,7 +101,8 @@ class KvStream {
         this.#failed(number, error);
       }
     };
-    if (operation.key === '' && operation.end === undefined) this.#refused(number, Reason.INVALID, 'an empty key');
+    if (operation.key === '' && operation.end === undefined)
+      this.#refused(number, Reason.INVALID, 'the key must not be empty');
     else if (serializable) answer();
     else this.#gate.enter((error) => (error === undefined ? answer() : this.#failed(number, error)));
   }

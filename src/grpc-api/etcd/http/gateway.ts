@@ -129,7 +129,10 @@ class GatewayCall implements CallTransport {
 
   send(call: Call, message: Message): boolean {
     if (message.length > maxAnswerBytes) {
-      call.fail(grpcStatus.resourceExhausted, `a response of ${message.length} bytes is too large for JSON; use gRPC`);
+      call.fail(
+        grpcStatus.resourceExhausted,
+        `the response is too large for the JSON gateway (${message.length} bytes); use gRPC`,
+      );
       return false;
     }
     const { output } = this.#described;

@@ -15,7 +15,8 @@ export function formatText(format: string, args: ListValue): string {
     if (letter === '%') return '%';
     if (next >= args.length) throw new CelEvaluationError(`index ${next} out of range`);
     const digits = precision === undefined ? defaultPrecision : Number(precision);
-    if (digits > maxPrecision) throw new CelEvaluationError(`precision of ${digits} is too large`);
+    if (digits > maxPrecision)
+      throw new CelEvaluationError(`precision ${digits} is too large; the limit is ${maxPrecision}`);
     return formatOne(letter, args.at(next++), digits);
   });
 }

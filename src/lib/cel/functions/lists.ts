@@ -83,7 +83,7 @@ function distinct(list: ListValue): ArrayList {
 }
 
 function range(count: bigint): ArrayList {
-  if (count > maxRange) throw new CelEvaluationError(`lists.range of ${count} is too long`);
+  if (count > maxRange) throw new CelEvaluationError(`lists.range(${count}) exceeds the limit of ${maxRange} elements`);
   return new ArrayList(Array.from({ length: Number(count > 0n ? count : 0n) }, (_, index) => BigInt(index)));
 }
 

@@ -40,7 +40,7 @@ function replace(text: string, part: string, by: string, limit = -1n): string {
   for (const piece of pieces.slice(1)) result += (left-- > 0 ? by : part) + piece;
   if (part === '' && left > 0 && text !== '') result += by;
   if (part === '' && text === '') result = left > 0 ? by : '';
-  if (result.length > maxResultLength) throw new CelEvaluationError('text too long');
+  if (result.length > maxResultLength) throw new CelEvaluationError('the result of replace() is too long');
   return result;
 }
 
