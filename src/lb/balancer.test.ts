@@ -51,7 +51,7 @@ describe('Balancer', () => {
 
   it('rejects an empty list, duplicate names and unknown names', () => {
     expect(() => new Balancer([])).toThrow('no backend');
-    expect(() => new Balancer(['a', 'a'])).toThrow('twice');
+    expect(() => new Balancer(['a', 'a'])).toThrow('must be unique');
     expect(() => new Balancer(['a']).opened('b')).toThrow('"b"');
   });
 
