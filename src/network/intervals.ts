@@ -16,8 +16,8 @@ export function printedAddress(text: string): string | undefined {
 }
 
 /**
- * The addresses of one family that the ranges cover, sorted and without overlaps.
- * @throws RangeError if one is not a CIDR range
+ * Returns the addresses of one family that the ranges cover, sorted and without overlaps.
+ * @throws RangeError if a range is not in CIDR notation
  */
 export function intervalsOf(ranges: readonly string[], family: IpFamily): Interval[] {
   const intervals = ranges.flatMap((range): Interval[] => {

@@ -5,7 +5,10 @@ import { describe, it } from 'vitest';
 
 const canLoadRules = process.getuid?.() === 0 && spawnSync('unshare', ['--net', 'nft', 'list', 'tables']).status === 0;
 
-/** Rejects with the scenario's failed assertion. The network namespace ends with its process. */
+/**
+ * Runs a scenario in its own network namespace, which is deleted when the process exits. Rejects if an assertion in the
+ * scenario fails.
+ */
 async function runScenario(name: string, ...numbers: number[]): Promise<void> {
   const script = join(import.meta.dirname, 'testing/kernel-scenarios.ts');
   await promisify(execFile)('unshare', ['--net', process.execPath, script, name, ...numbers.map(String)]);

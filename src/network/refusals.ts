@@ -101,8 +101,8 @@ export class Refusals<T extends TypedObject> {
         await add(group.slice(0, group.length >> 1));
         await add(group.slice(group.length >> 1));
       } else {
-        // Blames the object only if the table passes without it and then fails with it again, because nft can also fail
-        // for lack of memory or time.
+        // Blames the object only if the table passes without it and then fails with it again, because nft can also run
+        // out of memory or time out.
         await requireAccepted(accepted);
         const repeated = await check([...accepted, ...group]);
         if (repeated === undefined) accepted = [...accepted, ...group];

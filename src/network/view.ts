@@ -3,7 +3,7 @@
  * address. The service proxy, DNS and policy enforcement share it.
  *
  * Invariants:
- * - An object never reverts to an older state, except in a full set, because the cluster may have been restored.
+ * - An object never reverts to an older state, except in a full resync, because the cluster may have been restored.
  * - Subscribers see each message from a master as one batch, after the view has applied all of it.
  */
 import type { Namespace, Node, Pod, Service } from '../api/generated/types/core-v1.ts';

@@ -50,7 +50,10 @@ export interface AgentSettings extends ReservationSettings, PolicySettings {
   /** Whether the commands that write containerd's configuration enable SELinux in it. Default false. */
   readonly seLinux?: boolean;
   readonly tlsPolicy?: TlsPolicy;
-  /** Exec, attach and port-forward connections end after one to two times this long without traffic. Default never. */
+  /**
+   * The idle timeout of exec, attach and port-forward connections. Closing can take up to twice as long. Default: no
+   * timeout.
+   */
   readonly streamIdleTimeoutMs?: number;
   /**
    * This field and the next two configure `/logs/` on the agent's port. Their defaults are true, false and `/var/log`.
@@ -120,8 +123,8 @@ export interface AgentConfig extends AgentSettings {
         readonly kind: 'containerd';
         readonly socket: string;
         /**
-         * containerd's CNI configuration directory. The agent writes the pod network there once it knows the node's pod
-         * CIDR.
+         * containerd's CNI configuration directory. The agent writes the pod network's configuration there once it
+         * knows the node's pod CIDR.
          */
         readonly cniConfDir: string;
         /** containerd's `bin_dir`, for `podNetwork: false`. Default /opt/cni/bin. */

@@ -1,4 +1,4 @@
-/** The layout of an agent's `dataDir`. */
+/** Most paths in an agent's `dataDir`. Volumes, registry blobs and a few others are defined where they are used. */
 import { join } from 'node:path';
 
 export function dataPaths(dataDir: string) {

@@ -13,8 +13,8 @@ export const routedHolder = 'all nodes (BGP)';
 const serviceLabel = 'kubernetes.io/service-name';
 
 /**
- * Returns the addresses of Services with a ready endpoint, which must be on this node with the external policy Local.
- * Several nodes can announce one address, and routers spread connections across them.
+ * Returns the addresses of BGP-routed Services that have a ready endpoint. With `externalTrafficPolicy: Local`, the
+ * endpoint must be on this node. Several nodes can announce one address, and routers spread connections across them.
  */
 export function routedAddresses(
   services: Iterable<Service>,

@@ -30,7 +30,7 @@ const maxRetryMs = 60_000;
 const restartSeconds = 120;
 const broken = 'the router has closed the connection';
 /**
- * The problem for a connection that closes before the router's OPEN. The usual cause is missing peer configuration, but
+ * The error for a connection that closes before the router's OPEN. The usual cause is missing peer configuration, but
  * some routers also do this for a while after an error.
  */
 const unwanted =

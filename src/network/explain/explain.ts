@@ -34,7 +34,7 @@ export interface Explanation {
   readonly lines: readonly string[];
   /** Whether the packet reaches at least one backend. */
   readonly reaches: boolean;
-  /** A host firewall on the way is unknown, or has rules that may drop the packet. */
+  /** Set if a host firewall on the path could not be read, or has rules that may drop the packet. */
   readonly isUncertain?: true;
 }
 

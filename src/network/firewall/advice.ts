@@ -1,7 +1,7 @@
 /** Advice for the administrator about host firewalls. Pure. */
 import type { Firewall, FirewallStatus } from './types.ts';
 
-/** The firewalls that lack rules for this cluster's pods. */
+/** Returns the firewalls that drop by default and lack Trimast's rules, in an IP family that the pods use. */
 export function closedToPods({ firewalls, ranges }: FirewallStatus): Firewall[] {
   const families = ranges.map((range) => (range.includes(':') ? 'ip6' : 'ip'));
   return firewalls.filter(({ closed, family }) => closed.length > 0 && families.some((it) => it === (family ?? it)));

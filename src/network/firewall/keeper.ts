@@ -72,7 +72,7 @@ export class FirewallKeeper {
     this.#cancelTimer = this.#options.clock.setTimer(ranges === this.#ranges ? pollMs : 0, () => void this.#poll());
   }
 
-  /** Returns a warning, or an empty string. */
+  /** Applies the rules to every detected firewall. Returns a warning, or an empty string if there is no problem. */
   async #apply(ranges: readonly string[]): Promise<string> {
     const { mode, ports, dns } = this.#options;
     const backends = await detectBackends();

@@ -43,7 +43,8 @@ export interface FirewallBackend {
   /** Inspects the firewall without changing it. Returns undefined if it drops nothing by default. */
   inspect(): Promise<Firewall | undefined>;
   /**
-   * Idempotently adds the rules, and returns whether anything changed. Absent if Trimast does not edit this firewall.
+   * Makes Trimast's rules match `traffic`, and returns whether anything changed. Absent if Trimast does not edit this
+   * firewall.
    */
   allow?(traffic: PodTraffic): Promise<boolean>;
 }

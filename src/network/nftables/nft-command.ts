@@ -26,7 +26,7 @@ export interface NftCommand {
   list(family: string, table: string): Promise<string | undefined>;
   /**
    * Calls `onLine` for every line of `nft monitor` until the returned function is called. Calls `ended` if the program
-   * exits unexpectedly.
+   * cannot start or exits unexpectedly.
    */
   monitor(onLine: (line: string) => void, ended: (reason: string) => void): () => void;
 }

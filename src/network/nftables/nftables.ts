@@ -112,7 +112,7 @@ export class Nftables {
     return this.#options.command.list(family, name);
   }
 
-  /** Returns the table that was last applied under this name. */
+  /** Returns the table that was last applied under this name, or undefined if the kernel's state is unknown. */
   applied(family: Family, name: string): Table | undefined {
     return this.#tables.get(`${family} ${name}`)?.applied;
   }

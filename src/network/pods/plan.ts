@@ -27,8 +27,8 @@ const minMtu = 1_280;
 const defaultMtu = 1_500;
 
 /**
- * `auto` tunnels only to nodes that share no link with this one. `always` is for networks that drop packets with
- * unknown addresses.
+ * `auto` tunnels only to nodes that share no link or no IP family with this one. `always` is for networks that drop
+ * packets with unknown addresses. `never` relies on the network to route pod addresses.
  */
 export type Overlay = 'auto' | 'always' | 'never';
 

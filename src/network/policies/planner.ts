@@ -222,7 +222,7 @@ export class PolicyPlanner {
     return chain;
   }
 
-  /** Adds only the sets that this node's rules reference. */
+  /** Adds the sets of pods and named ports that this node's rules reference. */
   #addReferences(chains: ReadonlyMap<string, Chain>, sets: Map<string, NftSet>): void {
     const named = namedSets(chains);
     if (named.size === 0) return;

@@ -1,7 +1,7 @@
 /**
  * Deletes the conntrack entries of UDP flows to removed endpoints. The kernel applies NAT rules only to a flow's first
- * packet, and UDP flows have no end, so they would keep going there. One listing of the table serves all Services, and
- * usually finds nothing.
+ * packet, and UDP flows are never closed, so an active flow would keep going to the removed endpoint. One listing of
+ * the table serves all Services, and usually finds nothing.
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -32,8 +32,8 @@ export function conntrackCommands(listing: string, flows: readonly StaleFlows[])
     const [, address, port, end, endPort] = listed.exec(line) ?? [];
     const front = byFront.get(`${address} ${port}`) ?? byFront.get(port ?? '');
     if (!address || !port || !end || !endPort || !front || front.kept.has(`${end} . ${endPort}`)) continue;
-    // Skips a node port flow without NAT, which belongs to a host program on the same port. It is stale only if the
-    // node port had no endpoints when it began.
+    // Skips a node port flow without NAT, which belongs to a host program on the same port. Such a flow is stale only
+    // if the node port had no endpoints when the flow began.
     if (front.isNodePort && end === address && endPort === port && !front.wasEmpty) continue;
     const family = address.includes(':') ? 'ipv6' : 'ipv4';
     const args = ['-D', '-f', family, '-p', 'udp', '--orig-dst', address, '--orig-port-dst', port];

@@ -92,7 +92,7 @@ class Builder {
   readonly #remembersClients: boolean;
   /** The `return` rules for clients in the source ranges. Undefined if all clients are admitted. */
   readonly #admitted: readonly string[] | undefined;
-  /** The Service has source ranges, but only of the other family. */
+  /** Whether the Service has source ranges, but only of the other IP family. */
   readonly #isOfOtherFamily: boolean;
 
   constructor(subject: Subject) {

@@ -14,7 +14,10 @@ export interface Front {
 
 export type IpFamily = 'IPv4' | 'IPv6';
 
-/** False for headless and ExternalName Services, and for those assigned to another proxy. */
+/**
+ * Whether this proxy serves the Service. False for headless and ExternalName Services, and for those assigned to
+ * another proxy.
+ */
 export function isProxied({ spec, metadata }: Service): boolean {
   if (!spec || spec.type === 'ExternalName' || !spec.clusterIP || spec.clusterIP === 'None') return false;
   return metadata?.labels?.['service.kubernetes.io/service-proxy-name'] === undefined;

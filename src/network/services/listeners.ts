@@ -5,7 +5,7 @@ import { endianness } from 'node:os';
 import { createInterface } from 'node:readline';
 
 export interface Listener {
-  /** `TCP/22`. */
+  /** The protocol and port number, such as `TCP/22`. */
   readonly port: string;
   /** `0.0.0.0` or `::` for every address. */
   readonly address: string;
@@ -14,7 +14,10 @@ export interface Listener {
 const tcpListen = '0A';
 const udpUnconnected = '07';
 
-/** `protocols` is a subset of `TCP`, `UDP` and `SCTP`. @throws Error if a table exists but cannot be read */
+/**
+ * Returns the host's listening sockets for `protocols`, a subset of `TCP`, `UDP` and `SCTP`.
+ * @throws Error if a table exists but cannot be read
+ */
 export async function readListeners(protocols: ReadonlySet<string>, directory = '/proc/net'): Promise<Listener[]> {
   const found: Listener[] = [];
   for (const table of ['tcp', 'tcp6', 'udp', 'udp6']) {

@@ -1,7 +1,8 @@
 /**
- * Decides which ports of LoadBalancer Services this node serves on its own addresses. The host always has priority:
- * a port on which one of its programs listens, or that a pod has as a hostPort, is never redirected, and is given back
- * if such a user appears later. The kernel announces no new listeners, so they are polled while any port is granted.
+ * Decides which ports of LoadBalancer Services this node serves on its own addresses. The host always has priority: a
+ * port on which one of its programs listens, or that a pod has as a hostPort, is never redirected, and is given back if
+ * such a user appears later. The kernel sends no notification of new listeners, so they are polled while the masters
+ * have granted any port to a Service.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
@@ -61,7 +62,7 @@ export class NodeBalancer {
     this.#options = options;
   }
 
-  /** Returns whether the change can affect the decision. */
+  /** Records a change to a Service or pod. Returns whether the change can affect the decision. */
   take(change: NetworkChange): boolean {
     if (change.resource === 'services') return put(this.#grants, change.key, change.object && grantOf(change.object));
     if (change.resource !== 'pods') return false;
@@ -77,7 +78,10 @@ export class NodeBalancer {
     return this.#granted().some((port) => !this.#listenedMs.has(port));
   }
 
-  /** Never rejects. If the socket tables cannot be read, the last result remains and no new port is served. */
+  /**
+   * Reads the host's listening sockets, and schedules the next poll. Never rejects. If the socket tables cannot be
+   * read, the last result remains and no new port is served.
+   */
   async check(): Promise<void> {
     const { clock, logger, ownDns, readListeners: read = readListeners } = this.#options;
     const ports = this.#granted();

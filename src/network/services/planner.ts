@@ -119,7 +119,10 @@ export class ServicePlanner {
     return [...this.#problems.values()].flat();
   }
 
-  /** `refusalOf` returns why the kernel refuses a Service's rules, if it does. It is called for changed Services. */
+  /**
+   * Plans the tables. `refusalOf` returns why the kernel refuses a Service's rules, if it does. It is called for
+   * changed Services.
+   */
   plan(input: PlannerInput, refusalOf: (service: Service) => string | undefined = () => undefined): Plan {
     const staleFlows: StaleFlows[] = [];
     this.#reconsider(input);
@@ -290,7 +293,7 @@ class FamilyPlanner {
     });
   }
 
-  /** Undefined until a Service of this family has been seen. */
+  /** Returns this family's table, or undefined until a Service of this family has been seen. */
   table(ownPods: readonly string[]): Table | undefined {
     this.#isUsed ||= this.#contributions.size > 0;
     if (!this.#isUsed) return undefined;

@@ -5,7 +5,10 @@ import { sourceRangesAnnotation, sourceRangesOf } from '../../api/kinds/service/
 import { printedAddress } from '../intervals.ts';
 import type { Problem } from '../problems.ts';
 
-/** The element count is addresses times ports and endpoints. `nft` cannot load more than this within its timeout. */
+/**
+ * The limit on a Service's elements, counted as addresses × (ports + endpoint ports). `nft` cannot load more than this
+ * within its timeout.
+ */
 const maxElements = 2_000_000;
 
 /** Why the Service is too large to plan, if it is. */
@@ -19,7 +22,10 @@ export function sizeProblem({ spec, status }: Service, slices: readonly Endpoint
   return `its addresses, ports and endpoints make more than ${maxElements} combinations; use fewer`;
 }
 
-/** `closedBecause` is the reason why the node has loaded none of the Service's rules. */
+/**
+ * Returns the problems to report on a Service. `closedBecause`, if set, is why the node has loaded none of the
+ * Service's rules.
+ */
 export function problemsOf(object: Service, node: string, closedBecause: string | undefined): Problem[] {
   const problems: Problem[] = [];
   if (closedBecause !== undefined) {

@@ -69,7 +69,7 @@ function put(resource: string, ...objects: TypedObject[]): void {
   view.apply(told, revision);
 }
 
-/** Fails with the kernel's refusal if the table is still not loaded after several attempts. */
+/** Waits for `done`. Fails with the kernel's reason after five more refusals. */
 async function loaded(done: Promise<void>): Promise<void> {
   const limit = refusals.length + 5;
   while (await Promise.race([done.then(() => false), sleep(50, true)]))

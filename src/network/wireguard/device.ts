@@ -29,7 +29,7 @@ export async function createDevice(name: string): Promise<'kernel' | 'wireguard-
   return 'wireguard-go';
 }
 
-/** @throws Error with the message of `wg` */
+/** Updates the device's settings and peers where they differ from `wanted`. @throws Error with the message of `wg` */
 export async function configureDevice(name: string, wanted: WantedDevice): Promise<void> {
   const present = parseDump(await runTool('wg', ['show', name, 'dump']));
   for (const settings of deviceCommands(present, wanted))

@@ -30,7 +30,7 @@ export interface PublicKeys {
 }
 
 export class KeyStore {
-  /** The current private key, as `wg` reads it. */
+  /** The path of the current private key, in the format that `wg` reads. */
   readonly file: string;
   readonly #next: string;
   readonly #directory: string;

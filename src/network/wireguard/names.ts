@@ -15,11 +15,14 @@ export interface EncryptionSettings {
 
 /** Not WireGuard's usual port, which the host's own VPN may use. */
 export const wireguardPort = 51_884;
-/** IPv6, UDP and WireGuard headers. */
+/** The size of the IPv6, UDP and WireGuard headers. */
 export const wireguardOverheadBytes = 80;
 export const devicePrefix = 'trimast-wg';
 
-/** The Node annotation that holds the node's public key. Node restriction lets a node write only its own Node. */
+/**
+ * The Node annotation that holds the node's public key. The NodeRestriction admission rules keep other nodes from
+ * changing it.
+ */
 export const publicKeyAnnotation = 'network.trimast.io/wireguard-public-key';
 /** A Node annotation, with any value, that requests a key rotation. The node removes it. */
 export const rotateAnnotation = 'network.trimast.io/rotate-wireguard-key';

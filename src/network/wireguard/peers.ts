@@ -71,7 +71,7 @@ export function planPeers({ nodeName, nodes, clusterRanges, routes }: PeerInput)
   return { peers, problems };
 }
 
-/** Undefined if the node has published none, or a malformed one. */
+/** Returns the node's public key, or undefined if the node has published none or a malformed one. */
 export function publicKeyOf(node: Node | undefined): string | undefined {
   const key = node?.metadata?.annotations?.[publicKeyAnnotation];
   return key !== undefined && keyPattern.test(key) && key !== zeroKey ? key : undefined;
@@ -85,7 +85,10 @@ export function protectedRanges(nodes: readonly Node[], clusterRanges: readonly 
   return mergeRanges([...clusterRanges, ...nodes.flatMap(podRanges)]);
 }
 
-/** The own addresses of all other nodes, with or without a key. */
+/**
+ * Returns the host addresses of all other nodes, including nodes without a key. Addresses in the `reserved` ranges are
+ * omitted.
+ */
 export function otherNodeAddresses(nodeName: string, nodes: readonly Node[], reserved: readonly string[]): string[] {
   const own = nodes.filter(({ metadata }) => metadata?.name === nodeName).flatMap((it) => hostAddresses(it, reserved));
   return [...new Set(nodes.flatMap((node) => hostAddresses(node, reserved)))].filter((it) => !own.includes(it));

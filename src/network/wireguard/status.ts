@@ -1,4 +1,4 @@
-/** What an agent reports to `trimast doctor`. It holds no secrets. */
+/** The encryption status that an agent reports to `trimast doctor`. It holds no secrets. */
 export interface EncryptionStatus {
   readonly isOn: boolean;
   /** Why this node's device does not work. */

@@ -31,7 +31,10 @@ export function parseDump(text: string): DeviceState {
   return { publicKey, port: Number(port), peers };
 }
 
-/** An unchanged peer is not touched, so its session continues. */
+/**
+ * Returns the arguments of each `wg set` command. An unchanged peer is not touched unless this node's key changed, so
+ * its session continues.
+ */
 export function deviceCommands(present: DeviceState, wanted: WantedDevice): string[][] {
   const isNewKey = present.publicKey !== wanted.publicKey;
   const known = new Map(present.peers.map((peer) => [peer.publicKey, peer]));

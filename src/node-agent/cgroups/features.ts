@@ -1,4 +1,4 @@
-/** What the kernel's cgroups can limit. */
+/** The cgroup version, and whether the kernel can limit swap and huge pages. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 

@@ -51,7 +51,7 @@ export class DeviceNode {
     });
   }
 
-  /** Stops the plugin at the end of the test. */
+  /** Registers the plugin to be stopped at the end of the test. */
   own<T extends { stop(): void }>(plugin: T): T {
     this.#plugins.push(plugin);
     return plugin;
