@@ -50,7 +50,7 @@ test('a refused object is accepted again at the next recheck after the cause is 
   expect([await refused(), changes]).toEqual(['', ['d', 'd']]);
 });
 
-test('no object is blamed for a single failure of its check', async () => {
+test('no object is blamed if its check passes when repeated', async () => {
   let failures = 0;
   expect(await setUp((names) => names !== '' && ++failures <= 4).refused()).toBe('');
 });

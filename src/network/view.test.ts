@@ -19,7 +19,7 @@ function recorded(view: NetworkView) {
   return seen;
 }
 
-it('reports each message as one batch, and completeness with the last one', () => {
+it('reports each message as one batch, and is complete from the first message with a nonzero revision', () => {
   const view = new NetworkView();
   const seen = recorded(view);
   view.begin(true);

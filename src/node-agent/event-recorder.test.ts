@@ -18,7 +18,7 @@ it('sends a repeated event under the same name, each time its count doubles', ()
   });
 });
 
-it('names events so that those with the same timestamp sort in order', () => {
+it('names events so that those with the same timestamp sort in the order in which they were recorded', () => {
   const names: string[] = [];
   const recorder = new EventRecorder('node-1', (event) => names.push(event.metadata!.name!));
   const nowMs = Date.parse('2026-01-02T03:04:05Z');

@@ -22,7 +22,7 @@ const body = (message: Buffer) => message.toString('hex', 19);
 const path = { nextHop: '192.0.2.7', asn: 64_512, isInternal: false, hasFourByteAsn: true };
 
 describe('BGP messages', () => {
-  it('decode correctly however the stream is split', () => {
+  it('decode correctly when the stream is split at any byte', () => {
     const bytes = Buffer.concat([encodeOpen({ ...open, hasRestarted: true }), keepalive, encodeNotification(6, 2)]);
     const expected = [
       { type: 'open', open },
@@ -37,7 +37,7 @@ describe('BGP messages', () => {
     }
   });
 
-  it('decode an OPEN without capabilities as IPv4 only', () => {
+  it('of type OPEN without capabilities are decoded as IPv4 only', () => {
     const old = Buffer.from(`${'ff'.repeat(16)}001d0104fc01005ac000020100`, 'hex');
     expect(decodeMessages(old).messages).toEqual([
       {

@@ -14,7 +14,7 @@ const slice = (name: string, nodeName: string, ready = true): EndpointSlice => (
   endpoints: [{ addresses: ['10.0.0.1'], nodeName, conditions: { ready } }],
 });
 
-it('a node announces Services with ready endpoints, which must be local with the policy Local', () => {
+it('a node announces a BGP-routed Service that has a ready endpoint, which must be on that node with externalTrafficPolicy Local', () => {
   const services = [
     service('1', 'Cluster'),
     service('2', 'Local'),

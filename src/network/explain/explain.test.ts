@@ -106,7 +106,7 @@ describe('explain', () => {
     expect(text('pod/web:8081', undefined, [allow(8081)])).toMatch(/DROPPED/);
   });
 
-  it('explains why a target is unreachable', () => {
+  it('explains why a target is unreachable, and throws for an unknown target', () => {
     expect(text('service/web:81', 'b/client')).toContain('no port 81 for tcp');
     expect(
       text('service/gone', 'b/client', [put('services', 'a/gone', { spec: { clusterIP: '10.96.0.8' } })]),

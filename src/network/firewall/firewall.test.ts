@@ -19,7 +19,7 @@ describe('planFilterTable', () => {
     expect(plan('-P FORWARD ACCEPT', '-A FORWARD -s 192.0.2.1/32 -j DROP')).toEqual([]);
   });
 
-  it("appends after Docker's rules, and is idempotent", () => {
+  it("appends its jump after Docker's rules, and is idempotent", () => {
     const docker = ['-P FORWARD DROP', '-N DOCKER-USER', '-A FORWARD -j DOCKER-USER', '-A DOCKER-USER -j RETURN'];
     expect(plan(...docker)).toEqual(ours);
     expect(plan(...docker, ...ours)).toEqual([]);
@@ -70,6 +70,6 @@ it.each([
     ['10.0.0.0/8', 'fd00::/63'],
   ],
   [['', '0.0.0.0/0', '10.0.0.1/24', '10.0.0.0/33', '10.0.0.0/8 -j DROP'], []],
-])('mergeRanges covers exactly the valid ranges (%#)', (ranges, merged) => {
+])('mergeRanges joins adjacent ranges and omits unusable ones (%#)', (ranges, merged) => {
   expect(mergeRanges(ranges)).toEqual(merged);
 });

@@ -15,7 +15,7 @@ function addresses(serviceLabels: Record<string, string>): string[] {
   return cluster.map(({ address }) => address);
 }
 
-test('a slice with the headless label gets no traffic', () => {
+test('a slice with the headless label gets no traffic if its Service lacks that label', () => {
   expect(addresses({})).toEqual(['10.0.0.1']);
 });
 

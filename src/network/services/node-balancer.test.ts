@@ -111,7 +111,7 @@ test('a port is not served if the masters have not granted it, or if the node is
   expect(isServed()).toBe(false);
 });
 
-test('with the policy Local and no local endpoint, only traffic to the virtual IP is forwarded to other nodes', async () => {
+test('with externalTrafficPolicy Local and no local endpoint, only traffic to the virtual IP is forwarded to other nodes', async () => {
   await publish({ externalTrafficPolicy: 'Local' }, 'n2');
   expect(rules).toMatch(/ip daddr 192\.0\.2\.100 goto nodeport-tcp-1\s+goto nodeport-tcp-1-local-0/);
   await publish({ externalTrafficPolicy: 'Local' });

@@ -84,7 +84,7 @@ const two = [endpoint('10.1.0.5'), endpoint('10.1.1.5', 'n2')];
 describe('suspect nodes', () => {
   const three = [...two, endpoint('10.1.2.5', 'n3')];
 
-  it('get no traffic until they are trusted again', () => {
+  it('get no traffic until they are no longer suspect', () => {
     const world = new World().put(web, slice('web', three));
     expect(addressesOf(world)).toEqual(['10.1.0.5', '10.1.1.5', '10.1.2.5']);
     world.planner.suspected(new Set(['n2']));
@@ -104,7 +104,7 @@ describe('suspect nodes', () => {
     expect(addressesOf(here)).toEqual(['10.1.0.5', '10.1.1.5']);
   });
 
-  it('are removed before topology hints apply, so traffic falls back to other zones', () => {
+  it('are excluded before topology hints apply, so traffic falls back to other zones', () => {
     const hinted = (address: string, node: string, zone: string) =>
       endpoint(address, node, { hints: { forZones: [{ name: zone }] } });
     const near = service('web', {
@@ -244,7 +244,7 @@ describe('ServicePlanner', () => {
     );
   });
 
-  it('changes only a few elements for one endpoint, regardless of other Services', () => {
+  it('changes only a few elements and one shared chain when an endpoint is removed, even with 200 Services', () => {
     const world = new World();
     for (let i = 0; i < 200; i++)
       world.put(
@@ -427,7 +427,7 @@ describe('backendsOf', () => {
     expect(of([endpoint('1.1.1.1', 'n2', broken)])).toMatchObject({ cluster: '', anywhere: false });
   });
 
-  it('follows topology hints only if all endpoints have them and one matches this node or zone', () => {
+  it('follows topology hints only if the Service enables them, all endpoints have them, and one matches this node or zone', () => {
     const hinted = (address: string, zone: string, ...nodes: string[]) =>
       endpoint(address, 'n2', {
         hints: { forZones: [{ name: zone }], ...(nodes.length > 0 && { forNodes: nodes.map((name) => ({ name })) }) },

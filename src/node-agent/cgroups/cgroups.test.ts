@@ -49,7 +49,7 @@ describe('createCgroups', () => {
   const read = (path: string) => readFile(join(root, path), 'utf8');
   const options = () => ({ parent: '/p', podPidsLimit: 100, nodeCpuMilli: 4000, root });
 
-  it('writes limits to the cgroup v1 hierarchies, and removes all directories of the pod', async () => {
+  it('writes limits to the cgroup v1 hierarchies, lowers them with apply but not with widen, and lists the pods', async () => {
     const guaranteed = pod('a', amounts('1', '100'));
     const burstable = pod('b', { requests: { cpu: '2' } });
     for (const at of ['p/kubepods', 'p/kubepods/poda', 'p/kubepods/burstable', 'p/kubepods/burstable/podb']) {
@@ -101,7 +101,7 @@ describe('createCgroups', () => {
     expect(await read('p/cgroup.subtree_control')).toBe('+cpu +hugetlb');
   });
 
-  it('enables the available controllers for child cgroups in v2', async () => {
+  it('in v2, enables the available controllers for child cgroups, and widen keeps a limit that an earlier agent set', async () => {
     const files = ['cgroup.controllers', 'cgroup.subtree_control', 'cpu.weight', 'cpu.max', 'memory.max', 'pids.max'];
     for (const at of ['', 'p', 'p/kubepods', 'p/kubepods/poda', 'p/kubepods/burstable', 'p/kubepods/besteffort']) {
       await folder(at, files);

@@ -56,19 +56,22 @@ async function register(version?: string, socket?: string): Promise<FakeDraDrive
 }
 
 describe('claims', () => {
-  it.each(['v1', 'v1beta1'])('are prepared once over %s, and unprepared after the last pod', async (version) => {
-    const driver = await register(version);
-    expect(await Promise.all([run(podWith('one')), run(podWith('two', 'big'))])).toEqual([
-      bothDevices,
-      [bothDevices[0]],
-    ]);
-    expect(await cdiOf(podWith('one'), 1)).toBeUndefined();
-    await node.devices.release('one');
-    expect(driver.calls).toEqual(['prepare gpu']);
-    await node.devices.release('two');
-    expect(driver.calls).toEqual(['prepare gpu', 'unprepare gpu']);
-    expect(node.devices.holders()).toEqual([]);
-  });
+  it.each(['v1', 'v1beta1'])(
+    'are prepared once through API %s, and unprepared after the last pod releases them',
+    async (version) => {
+      const driver = await register(version);
+      expect(await Promise.all([run(podWith('one')), run(podWith('two', 'big'))])).toEqual([
+        bothDevices,
+        [bothDevices[0]],
+      ]);
+      expect(await cdiOf(podWith('one'), 1)).toBeUndefined();
+      await node.devices.release('one');
+      expect(driver.calls).toEqual(['prepare gpu']);
+      await node.devices.release('two');
+      expect(driver.calls).toEqual(['prepare gpu', 'unprepare gpu']);
+      expect(node.devices.holders()).toEqual([]);
+    },
+  );
 
   it('must be reserved for the pod, and created for it if they come from a template', async () => {
     const driver = await register();
@@ -83,7 +86,7 @@ describe('claims', () => {
     expect(await run(pod)).toEqual(bothDevices);
   });
 
-  it('are not held while the driver is missing, but are held from a failed prepare call until they are unprepared', async () => {
+  it('are not held while the driver is missing, but stay held after failed prepare and unprepare calls', async () => {
     await expect(run(podWith('one'))).rejects.toThrow(`DRA driver ${fakeDriverName} is not registered`);
     expect(node.devices.holds('one')).toBe(false);
     const driver = await register();

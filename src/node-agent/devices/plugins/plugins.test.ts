@@ -63,7 +63,7 @@ describe('registration', () => {
   });
 
   it.each(['cpu', 'kubernetes.io/gpu', 'example.com/a b', 'a/b/c', 'Example.com/gpu', 'example./gpu'])(
-    'refuses the name %s',
+    'refuses the resource name %s',
     async (name) => {
       await expect(node.own(new FakeDevicePlugin(both)).register(node.folder, name)).rejects.toThrow(
         'not a valid extended',
@@ -114,7 +114,7 @@ describe('allocation', () => {
     expect(await run(podWith('three'))).toBe('b');
   });
 
-  it('reports device health, and does not subtract an unhealthy device that is in use twice at admission', async () => {
+  it('reports device health, and admission does not subtract a device twice if it is both unhealthy and in use', async () => {
     const plugin = await register(both);
     const pod = podWith('one');
     await run(pod);
