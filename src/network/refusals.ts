@@ -61,7 +61,7 @@ export class Refusals<T extends TypedObject> {
     this.#searching = this.#search()
       .catch((error: unknown) => {
         hasFailed = true;
-        logger.error({ err: error }, 'the search for refused rules failed');
+        logger.error({ err: error }, 'cannot find out which object has the rules that nft rejected; will retry');
       })
       .finally(() => {
         this.#searching = undefined;
@@ -87,7 +87,7 @@ export class Refusals<T extends TypedObject> {
     };
     const requireAccepted = async (some: readonly T[]) => {
       const reason = await check(some);
-      if (reason !== undefined) throw new Error(`rules are refused and no single object is the cause: ${reason}`);
+      if (reason !== undefined) throw new Error(`nft fails even without the suspected objects: ${reason}`);
     };
     await requireAccepted([]);
     const before = this.#reasons;

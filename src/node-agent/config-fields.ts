@@ -31,7 +31,8 @@ const housekeeping = {
   evictionSoftGracePeriodSeconds: {
     type: 'map',
     of: { type: 'number', min: 0, max: largest },
-    meaning: 'How long each soft threshold must stay crossed: `{"memory.available": 90}`. Required for each of them.',
+    meaning:
+      'How long each soft threshold must stay crossed: `{"memory.available": 90}`. Every soft threshold needs an entry.',
   },
   evictionMaxPodGracePeriodSeconds: {
     type: 'number',
@@ -131,12 +132,12 @@ const logReceiver = {
   sharedKeyFile: {
     type: 'path',
     exists: true,
-    meaning: 'Shared key that senders must know. If unset, any client that reaches the address may send.',
+    meaning: 'File with the shared key that senders must know. If unset, senders need no key.',
   },
   tls: {
     type: 'object',
     fields: {
-      certFile: { type: 'path', exists: true, required: true, meaning: 'The certificate that senders see, PEM.' },
+      certFile: { type: 'path', exists: true, required: true, meaning: 'Server certificate of the receiver, PEM.' },
       keyFile: { type: 'path', exists: true, required: true, meaning: 'Private key of the certificate, PEM.' },
       caFile: { type: 'path', exists: true, meaning: 'Require client certificates from this CA, PEM.' },
     },
@@ -155,10 +156,11 @@ export const agentSettingFields = {
     ...amounts,
     meaning: 'Resources reserved for the system and subtracted from allocatable: `{"cpu": "200m", "memory": "500Mi"}`.',
   },
-  kubeReserved: { ...amounts, meaning: 'Resources reserved for cluster components.' },
+  kubeReserved: { ...amounts, meaning: 'Resources reserved for cluster components and subtracted from allocatable.' },
   reservedSystemCPUs: {
     type: 'text',
-    meaning: 'CPUs that are never assigned exclusively, as `0-1,8`. Their number replaces the reserved `cpu` amounts.',
+    meaning:
+      'CPUs that are never assigned exclusively, such as `0-1,8`. Their count replaces `cpu` in `systemReserved` and `kubeReserved`.',
   },
   cpuManagerPolicy: {
     type: 'text',
@@ -182,7 +184,7 @@ export const agentSettingFields = {
     type: 'text',
     values: ['RuntimeDefault', 'Unconfined'],
     default: 'RuntimeDefault',
-    meaning: "The seccomp profile of containers that name none. kubelet's default is `Unconfined`.",
+    meaning: "The seccomp profile of containers that specify none. kubelet's default is `Unconfined`.",
   },
   seLinux: {
     type: 'boolean',
@@ -196,7 +198,7 @@ export const agentSettingFields = {
     max: 300,
     default: '300',
     meaning:
-      "The longest backoff between restarts of a container, as kubelet's `crashLoopBackOff.maxContainerRestartPeriod`.",
+      "The longest backoff between restarts of a container, like kubelet's `crashLoopBackOff.maxContainerRestartPeriod`.",
   },
   maxPods: { ...count, default: '110', meaning: 'Maximum number of pods on this node.' },
   allowedUnsafeSysctls: {
@@ -227,7 +229,7 @@ export const agentSettingFields = {
     min: 1_000,
     max: 2 ** 31 - 1,
     default: 'never',
-    meaning: 'Exec, attach and port-forward connections end after one to two times this long without traffic.',
+    meaning: 'Idle timeout of exec, attach and port-forward connections. Closing can take up to twice as long.',
   },
   housekeeping: {
     type: 'object',
@@ -274,7 +276,7 @@ export const agentSettingFields = {
     type: 'text',
     values: ['external'],
     meaning:
-      "Keep pods off the node until the [cloud provider](../integrate/clouds.md) has initialized it, as with kubelet's flag.",
+      "Keep pods off the node until the [cloud provider](../integrate/clouds.md) has initialized it, like kubelet's `--cloud-provider`.",
   },
   disks: {
     type: 'list',
@@ -297,7 +299,7 @@ const runtime = {
     type: 'path',
     required: true,
     only: containerd,
-    meaning: 'Where containerd reads its CNI configuration. The agent writes the pod network there.',
+    meaning: 'Where containerd reads its CNI configuration. The agent writes that configuration.',
   },
   cniBinDir: {
     type: 'path',
@@ -334,7 +336,7 @@ const runtime = {
   certDir: {
     type: 'path',
     only: hollow,
-    meaning: 'Certificates of the nodes when there are several: `NAME-1.crt`, `NAME-1.key` and so on.',
+    meaning: 'Directory of the certificates when `nodes` is above 1: `NAME-1.crt`, `NAME-1.key` and so on.',
   },
 } satisfies FieldsOf<AgentConfig['runtime']>;
 
@@ -346,7 +348,7 @@ export const agentFields = {
     of: { type: 'address' },
     notEmpty: true,
     required: true,
-    meaning: 'Initial `grpcAddress`es. One running master is enough to discover the others.',
+    meaning: 'The `grpcAddress` of one or more masters. One running master is enough to discover the others.',
   },
   tls: {
     type: 'object',
@@ -385,12 +387,16 @@ export const agentFields = {
       stubDomains: { type: 'map', of: texts, meaning: 'DNS servers for specific domains.' },
     } satisfies FieldsOf<NonNullable<AgentConfig['dns']>>,
   },
-  clusterDomain: { type: 'text', required: true, meaning: "As in the masters' `network.clusterDomain`." },
+  clusterDomain: {
+    type: 'text',
+    required: true,
+    meaning: "The cluster DNS domain. Use the masters' `network.clusterDomain`.",
+  },
   imageRegistries: {
     type: 'list',
     of: { type: 'address' },
     meaning:
-      'More names of the built-in registry, such as a load balancer. The masters, the virtual IP and `apiNames` are always included. Pods pull from these with their service accounts.',
+      'More addresses of the built-in registry, such as a load balancer. The masters, the virtual IP and `apiNames` are always included. Pods pull from these with their service accounts.',
   },
   ...agentSettingFields,
 } satisfies FieldsOf<AgentConfig>;

@@ -24,7 +24,7 @@ function checkAmounts(amounts: Readonly<Record<string, string>>): void {
       throw new Error(`"${signal}" is not one of the signals ${SIGNAL_NAMES.join(', ')}`);
     const amount = thresholdOf(text, 100);
     if (!(amount >= 0) || (text.endsWith('%') && amount > 100))
-      throw new Error(`"${text}" is neither a quantity such as 500Mi nor a percentage`);
+      throw new Error(`"${text}" is neither a quantity such as 500Mi nor a percentage from 0% to 100%`);
   }
 }
 

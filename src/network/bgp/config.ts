@@ -29,7 +29,7 @@ export function bgpProblem({ asn, peers }: BgpConfig): { field: string; problem:
   const isAsn = (value: number) => Number.isInteger(value) && value >= 1 && value <= largestAsn;
   const asnProblem = (value: number) => `is ${value}, but must be a whole number from 1 to ${largestAsn}`;
   if (!isAsn(asn)) return { field: 'asn', problem: asnProblem(asn) };
-  if (peers.length === 0) return { field: 'peers', problem: 'must name a router' };
+  if (peers.length === 0) return { field: 'peers', problem: 'must list at least one router' };
   const places = new Set<string>();
   for (const [i, peer] of peers.entries()) {
     const { address, port = defaultPort, holdSeconds = defaultHoldSeconds } = peer;
@@ -38,7 +38,8 @@ export function bgpProblem({ asn, peers }: BgpConfig): { field: string; problem:
     if (!isAsn(peer.asn)) return { field: at('asn'), problem: asnProblem(peer.asn) };
     if (holdSeconds < 3) return { field: at('holdSeconds'), problem: `is ${holdSeconds}, but must be at least 3` };
     const place = `${address} ${port}`;
-    if (places.has(place)) return { field: at('address'), problem: `is "${address}", which another peer already uses` };
+    if (places.has(place))
+      return { field: at('address'), problem: `is "${address}", which another peer already uses with the same port` };
     places.add(place);
   }
   return undefined;

@@ -110,9 +110,9 @@ export function decodeMessages(bytes: Buffer): { messages: Message[]; rest: Buff
   while (rest.length >= headerBytes) {
     const length = rest.readUInt16BE(16);
     if (rest.subarray(0, 16).some((byte) => byte !== 0xff))
-      throw new BgpError(1, 1, 'the peer sent data that is not BGP');
+      throw new BgpError(1, 1, 'the router sent data that is not BGP');
     if (length < headerBytes || length > maxMessageBytes)
-      throw new BgpError(1, 2, `a message has an invalid length of ${length} bytes`);
+      throw new BgpError(1, 2, `the router sent a message with an invalid length of ${length} bytes`);
     if (rest.length < length) break;
     messages.push(decode(rest[18]!, rest.subarray(headerBytes, length)));
     rest = rest.subarray(length);
@@ -125,7 +125,7 @@ function decode(type: number, body: Buffer): Message {
     case types.open:
       return { type: 'open', open: decodeOpen(body) };
     case types.notification:
-      if (body.length < 2) throw new BgpError(1, 2, 'a NOTIFICATION message is truncated');
+      if (body.length < 2) throw new BgpError(1, 2, 'the router sent a truncated NOTIFICATION message');
       return { type: 'notification', code: body[0]!, subcode: body[1]!, text: shutdownText(body) };
     case types.keepalive:
       return { type: 'keepalive' };
@@ -134,13 +134,15 @@ function decode(type: number, body: Buffer): Message {
     case types.refresh:
       return { type: 'refresh' };
     default:
-      throw new BgpError(1, 3, `a message has the unknown type ${type}`);
+      throw new BgpError(1, 3, `the router sent a message of the unknown type ${type}`);
   }
 }
 
 function decodeOpen(body: Buffer): Open {
-  if (body.length < 10 || body.length < 10 + body[9]!) throw new BgpError(1, 2, 'an OPEN message is truncated');
-  if (body[0] !== 4) throw new BgpError(2, 1, `the router speaks BGP ${body[0]}, not 4`);
+  if (body.length < 10 || body.length < 10 + body[9]!)
+    throw new BgpError(1, 2, 'the router sent a truncated OPEN message');
+  if (body[0] !== 4)
+    throw new BgpError(2, 1, `the router uses BGP version ${body[0]}, but only version 4 is supported`);
   let asn = body.readUInt16BE(1);
   let hasFourByteAsn = false;
   let restartSeconds: number | undefined;
@@ -175,7 +177,7 @@ function typed(bytes: Buffer): [type: number, value: Buffer][] {
   for (let at = 0; at < bytes.length; ) {
     const end = at + 2 + (bytes[at + 1] ?? 0);
     if (at + 2 > bytes.length || end > bytes.length)
-      throw new BgpError(2, 0, 'an option of an OPEN message is truncated');
+      throw new BgpError(2, 0, 'the router sent an OPEN message with a truncated option');
     found.push([bytes[at]!, bytes.subarray(at + 2, end)]);
     at = end;
   }

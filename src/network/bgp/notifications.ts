@@ -10,12 +10,13 @@ const codes: Readonly<Record<number, string>> = {
 };
 
 const details: Readonly<Record<string, string>> = {
-  '2/1': 'it speaks another version of BGP',
-  '2/2': 'it expects another autonomous system: compare network.bgp.asn with its configuration',
-  '2/3': 'it does not accept the identifier of this node',
-  '2/6': 'it does not accept the hold time: see holdSeconds of the peer',
+  '2/1': 'it does not support BGP version 4',
+  '2/2':
+    'it expects another autonomous system number for this node: compare network.bgp.asn with the router configuration',
+  '2/3': 'it does not accept the BGP identifier of this node',
+  '2/6': 'it does not accept the hold time: change holdSeconds in network.bgp.peers',
   '2/7': 'it does not support a capability of this node',
-  '6/1': 'this node announces too many routes for it',
+  '6/1': 'this node has exceeded the prefix limit of the router',
   '6/2': 'an administrator has shut the session down',
   '6/3': 'this node is no longer configured as its peer',
   '6/4': 'an administrator has reset the session',
@@ -27,6 +28,6 @@ const details: Readonly<Record<string, string>> = {
 
 export function explainNotification({ code, subcode, text }: { code: number; subcode: number; text: string }): string {
   const detail = details[`${code}/${subcode}`];
-  const what = detail ?? codes[code] ?? 'an unknown reason';
+  const what = detail ?? codes[code] ?? 'unknown error code';
   return `${what} (${code}/${subcode})${text === '' ? '' : `, "${text}"`}`;
 }

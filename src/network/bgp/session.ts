@@ -101,7 +101,7 @@ export class BgpSession {
     const socket = this.#options.connect();
     this.#socket = socket;
     this.#received = Buffer.alloc(0);
-    this.#limit(openLimitMs, () => this.#fail('the router does not answer'));
+    this.#limit(openLimitMs, () => this.#fail('timed out connecting to the router or waiting for its OPEN message'));
     socket.once('connect', () => socket.write(encodeOpen(this.#open())));
     socket.on('data', (data) => this.#socket === socket && this.#take(data as Buffer));
     const ended = () => this.#socket === socket && this.#fail(this.#router ? broken : unwanted);
@@ -154,7 +154,7 @@ export class BgpSession {
   #refresh(): void {
     if (this.#socket && this.#socket.writableLength > maxUnsentBytes) {
       this.#socket.destroy();
-      this.#fail('the router keeps asking for routes and does not read them');
+      this.#fail('the router keeps requesting a route refresh but does not read the updates');
       return;
     }
     this.#announced.clear();

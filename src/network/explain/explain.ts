@@ -80,7 +80,7 @@ class Explainer {
       return outside;
     }
     const pod = this.#pod(from.replace(/^pod\//, ''));
-    if (!pod) throw new UnknownTargetError(`there is no pod "${from}" with an address`);
+    if (!pod) throw new UnknownTargetError(`pod "${from}" does not exist or has no IP address`);
     this.#say(`from pod ${pod.key} (${pod.addresses.join(', ')}) on node ${pod.node}`);
     return endOf(pod);
   }
@@ -95,10 +95,10 @@ class Explainer {
     const service = kind === 'pod' ? undefined : this.#view.services.get(this.#qualified(rest));
     if (service) return this.#toService(from, service, port);
     const missing = [
-      ...(kind === 'pod' || kind === '' ? ['pod with an address'] : []),
+      ...(kind === 'pod' || kind === '' ? ['pod with an IP address'] : []),
       ...(kind === 'pod' ? [] : ['Service']),
     ];
-    throw new UnknownTargetError(`there is no ${missing.join(' and no ')} "${this.#qualified(rest)}"`);
+    throw new UnknownTargetError(`"${this.#qualified(rest)}" is not the name of a ${missing.join(' or of a ')}`);
   }
 
   #toAddress(from: End, address: string, port: string | undefined): boolean {
@@ -307,7 +307,10 @@ function dnsEnd(address: string): End {
 function splitPort(text: string): { name: string; port: string | undefined } {
   if (isIP(text) !== 0) return { name: text, port: undefined };
   const match = /^(?:\[([^\]]+)\]|([^:]+))(?::([a-z0-9-]+))?$/.exec(text);
-  if (!match) throw new UnknownTargetError(`"${text}": expected a pod, a Service or an address, with :PORT or without`);
+  if (!match)
+    throw new UnknownTargetError(
+      `invalid target "${text}": expected a pod, a Service or an IP address, optionally followed by :PORT`,
+    );
   return { name: (match[1] ?? match[2])!, port: match[3] };
 }
 

@@ -46,16 +46,16 @@ export async function createNftCommand(directory: string): Promise<NftCommand> {
         try {
           return runQuickly(script);
         } catch (error) {
-          throw new Error(`nft refuses the rules: ${withoutNoise((error as Error).message)}`);
+          throw new Error(`nft could not load the rules: ${withoutNoise((error as Error).message)}`);
         }
       }
       const { code, error } = await run(path, ['-f', '-'], script);
-      if (code !== 0) throw new Error(`nft refuses the rules: ${withoutNoise(error)}`);
+      if (code !== 0) throw new Error(`nft could not load the rules: ${withoutNoise(error)}`);
       scripts.taken(script);
     },
     async check(script) {
       const { code, error } = await run(path, ['--check', '-f', '-'], script);
-      if (code !== 0) throw new Error(`nft refuses the rules: ${withoutNoise(error)}`);
+      if (code !== 0) throw new Error(`nft could not load the rules: ${withoutNoise(error)}`);
     },
     async list(family, table) {
       const { code, output, error } = await run(path, ['-j', '-t', 'list', 'table', family, table]);
@@ -73,7 +73,7 @@ export async function createNftCommand(directory: string): Promise<NftCommand> {
         for (const line of lines) onLine(line);
       });
       child.on('error', (error) => !stopped && ended(error.message));
-      child.on('exit', (code, signal) => !stopped && ended(`nft monitor ended with ${signal ?? code}`));
+      child.on('exit', (code, signal) => !stopped && ended(`nft monitor exited with status ${signal ?? code}`));
       return () => {
         stopped = true;
         child.kill();
@@ -128,7 +128,7 @@ function run(
       resolve({
         code: code ?? 1,
         output: Buffer.concat(chunks).toString(),
-        error: error || `ended by ${signal ?? `exit code ${code}`}`,
+        error: error || `the process ended with ${signal ?? `exit code ${code}`}`,
       }),
     );
     // Ignore write errors if the program exits early. Its exit status reports the cause.

@@ -159,7 +159,7 @@ export class Nftables {
       if (repairing) {
         kept.repairing = kept.disturbances !== disturbances;
         kept.notBeforeMs = clock.monotonicMs() + repairPauseMs;
-        logger.warn({ table: name }, 'another program changed the rules; they have been restored');
+        logger.warn({ table: name }, 'another program changed the nftables rules; they have been restored');
         this.#options.onRepaired?.(name);
       }
       for (const resolve of waiting) resolve();
@@ -172,7 +172,10 @@ export class Nftables {
       kept.retryMs = again ? 0 : Math.min(lastRetryMs, Math.max(firstRetryMs, kept.retryMs * 2));
       kept.notBeforeMs = clock.monotonicMs() + kept.retryMs;
       this.#options.onFailed?.(name);
-      logger[again ? 'warn' : 'error']({ table: name, err: error, retryMs: kept.retryMs }, 'rules not applied');
+      logger[again ? 'warn' : 'error'](
+        { table: name, err: error, retryMs: kept.retryMs },
+        'cannot apply the nftables rules; will retry',
+      );
       if (applied) return;
       // Report the refusal even if a newer state is pending, which in a busy cluster may always be the case.
       if (kept.onRefused === onRefused) kept.onRefused = undefined;
@@ -229,7 +232,10 @@ export class Nftables {
         // Skip a table that was updated during the listing. The next check covers it.
         if (kept.applied === applied && !(present && isComplete(applied, present))) this.#disturbed(key);
       } catch (error) {
-        this.#options.logger.warn({ table: key, err: error }, 'rules cannot be checked');
+        this.#options.logger.warn(
+          { table: key, err: error },
+          'cannot check whether the nftables rules are still in place',
+        );
       }
     }
   }

@@ -114,7 +114,7 @@ export function planPodNetwork(input: PodNetworkInput): PodNetworkPlan | undefin
       const tunnelTo = sameFamily ?? addresses[0];
       if (tunnelTo === undefined || input.overlay === 'never') {
         problems.push(
-          `no route to ${destination} of node ${nameOf(node)}: ${tunnelTo === undefined ? 'it has no address' : 'it has no address of that IP family, and the overlay is "never"'}`,
+          `no route to pod range ${destination} of node ${nameOf(node)}: ${tunnelTo === undefined ? 'the node has no InternalIP' : 'the node has no InternalIP of that IP family, and the overlay is "never"'}`,
         );
         continue;
       }

@@ -144,6 +144,6 @@ export class PolicyEnforcer {
   }
 
   #log(done: Promise<void>): void {
-    done.catch((error: unknown) => this.#options.logger.error({ err: error }, 'policies not applied'));
+    done.catch((error: unknown) => this.#options.logger.error({ err: error }, 'cannot apply the network policies'));
   }
 }

@@ -135,7 +135,7 @@ export class PolicyPlanner {
     return this.#table(({ object, policy, chains, failure }, direction) => {
       const why = failure ?? refusalOf(object);
       if (why === undefined) return chains.get(direction)!;
-      const message = `node ${this.#nodeName} isolates the selected pods, but this policy allows nothing: ${why}`;
+      const message = `node ${this.#nodeName} cannot load this policy, which now isolates the selected pods and allows nothing: ${why}`;
       this.#problems.set(policy.key, { object, reason: 'RulesNotLoaded', message });
       return closed;
     });

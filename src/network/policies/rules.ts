@@ -47,7 +47,7 @@ export function rulesOf(rules: readonly PolicyRule[], direction: Direction): str
         bytes += line.length;
         if (++count > maxRules || anonymousSets + namedSets.size > maxSets || bytes > maxRuleBytes)
           throw new RangeError(
-            `its ${direction} rules exceed ${maxRules} rules, ${maxSets} sets or ${maxRuleBytes >> 20} MiB; use fewer peers and ports`,
+            `the ${direction} rules need more than ${maxRules} nftables rules, ${maxSets} sets or ${maxRuleBytes >> 20} MiB; use fewer peers and ports`,
           );
       }
   }

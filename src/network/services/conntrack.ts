@@ -69,7 +69,9 @@ async function conntrack(args: readonly string[], logger: Logger): Promise<strin
         'failed to list or delete the conntrack entries of stale UDP flows',
       );
     else if (!reportedMissing) {
-      logger.warn('the program "conntrack" is not installed: stale UDP flows of Services stay');
+      logger.warn(
+        'the program "conntrack" is not installed, so existing UDP flows may keep going to removed Service endpoints',
+      );
       reportedMissing = true;
     }
     return '';

@@ -91,7 +91,10 @@ export class NodeBalancer {
       const lastMs = (port: string) => (used.has(port) ? clock.monotonicMs() : this.#listenedMs.get(port));
       this.#listenedMs = new Map(ports.map((port) => [port, lastMs(port) ?? Number.NEGATIVE_INFINITY]));
     } catch (error) {
-      logger.warn({ err: error }, "the host's listening ports could not be read; no new port is served");
+      logger.warn(
+        { err: error },
+        'cannot read the listening ports of the host, so no new LoadBalancer port is served on this node',
+      );
     }
     if (this.#stopped || this.#grants.size === 0) this.#listenedMs.clear();
     else this.#cancelPoll ??= clock.setTimer(pollMs, () => void this.#poll());

@@ -19,7 +19,7 @@ export function sizeProblem({ spec, status }: Service, slices: readonly Endpoint
     0,
   );
   if (addresses * ((spec?.ports?.length ?? 0) + backends) <= maxElements) return undefined;
-  return `its addresses, ports and endpoints make more than ${maxElements} combinations; use fewer`;
+  return `the Service has more than ${maxElements} combinations of address, port and endpoint; reduce their number`;
 }
 
 /**

@@ -187,7 +187,7 @@ export class ServiceProxy {
     this.#figures = { syncs: this.#figures.syncs + 1, lastMs, maxMs: Math.max(lastMs, this.#figures.maxMs) };
     this.#options.onSync?.(lastMs);
     this.#options.onPorts?.(report);
-    logger.debug({ planMs: Math.round(planned), ms: Math.round(lastMs) }, 'Services are in the kernel');
+    logger.debug({ planMs: Math.round(planned), ms: Math.round(lastMs) }, 'Service rules applied');
     if (this.#hasLost) this.#halfOpen.lost();
     if (this.#staleFlows.size > 0) this.#udp.changed([...this.#staleFlows.values()]);
     this.#hasLost = false;

@@ -34,7 +34,9 @@ export async function configureDevice(name: string, wanted: WantedDevice): Promi
   const present = parseDump(await runTool('wg', ['show', name, 'dump']));
   for (const settings of deviceCommands(present, wanted))
     await runTool('wg', ['set', name, ...settings]).catch((cause: Error) => {
-      throw settings[0] === 'listen-port' ? new Error(`cannot use UDP port ${wireguardPort}: ${cause.message}`) : cause;
+      throw settings[0] === 'listen-port'
+        ? new Error(`cannot listen on UDP port ${wireguardPort} for WireGuard: ${cause.message}`)
+        : cause;
     });
 }
 
@@ -99,5 +101,6 @@ async function startUserspace(name: string): Promise<void> {
   const [code] = await once(child, 'close').catch((error: NodeJS.ErrnoException) => {
     throw error.code === 'ENOENT' ? new Error(missingDevice) : error;
   });
-  if (code !== 0) throw new Error(`wireguard-go did not start: ${output.trim() || `exit code ${code}`}`);
+  if (code !== 0)
+    throw new Error(`wireguard-go did not start: ${output.trim() || `exit status ${code ?? child.signalCode}`}`);
 }

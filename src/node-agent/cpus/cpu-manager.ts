@@ -99,7 +99,7 @@ export class CpuManager {
       if (counts.some((count) => count % threads !== 0))
         return {
           reason: 'SMTAlignmentError',
-          message: `whole cores are required: request a multiple of ${threads} CPUs`,
+          message: `this node assigns only whole cores (full-pcpus-only): request a multiple of ${threads} CPUs per container`,
         };
       free = coresOf(free)
         .filter(({ length }) => length === threads)

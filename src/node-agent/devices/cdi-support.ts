@@ -31,5 +31,5 @@ export function cdiProblem(version: string, isEnabled: boolean | undefined): str
   if (major === 1 && (minor < 7 || (minor === 7 && patch < 2)))
     return `containerd ${version} does not support it: install containerd 1.7.2 or later on this node`;
   if (isEnabled ?? major >= 2) return undefined;
-  return `it is off in containerd ${version}: set enable_cdi = true in its CRI configuration and restart it`;
+  return `CDI is disabled in containerd ${version}: set enable_cdi = true in its CRI configuration and restart containerd`;
 }

@@ -67,7 +67,10 @@ export class NodeDevices implements PodDevices {
     const parts = [this.#acceptPlugins(), this.#watchRegistry(), this.#servePodResources(node)];
     for (const outcome of await Promise.allSettled(parts))
       if (outcome.status === 'rejected')
-        logger.error({ err: outcome.reason }, 'cannot set up a socket for device plugins or the pod-resources API');
+        logger.error(
+          { err: outcome.reason },
+          'cannot start the plugin watcher, the device plugin socket or the pod-resources socket',
+        );
   }
 
   /** Closes the sockets and plugin connections. Pods keep their devices. */

@@ -50,7 +50,7 @@ export class Driver {
   ): Promise<Driver> {
     if (!services.includes('v1.DRAPlugin') && !services.includes('v1beta1.DRAPlugin')) {
       const has = services.join(', ') || 'no service';
-      throw new Error(`driver "${name}" offers ${has}, and this node needs v1.DRAPlugin or v1beta1.DRAPlugin`);
+      throw new Error(`DRA driver "${name}" offers ${has}, but this node needs v1.DRAPlugin or v1beta1.DRAPlugin`);
     }
     return new Driver(name, services, await PluginClient.connect(socket), clock, onChange);
   }

@@ -44,7 +44,8 @@ export class Drivers {
 
   /** Returns a function that deregisters the instance. @throws Error when the registration is refused */
   async register(name: string, services: readonly string[], socket: string): Promise<() => void> {
-    if (!DRIVER_NAME.test(name)) throw new Error(`"${name}" is not a valid driver name, such as gpu.example.com`);
+    if (!DRIVER_NAME.test(name))
+      throw new Error(`"${name}" is not a valid driver name; expected a name such as gpu.example.com`);
     const driver = await Driver.connect(name, services, socket, this.#options.clock, () => this.#changed());
     const deregister = () => {
       this.#instances = this.#instances.filter((one) => one !== driver);
@@ -103,7 +104,7 @@ export class Drivers {
       this.#cleanUp(name, isDue).catch((error) => {
         logger.warn(
           { err: error, driver: name },
-          'cannot delete the ResourceSlices of a missing DRA driver, will retry',
+          'cannot delete the ResourceSlices of a disconnected DRA driver; will retry',
         );
         if (isDue()) this.#cleanUpIn(retryDelayMs(failures + 1), name, failures + 1);
       });
@@ -121,7 +122,7 @@ export class Drivers {
         if (!isReason(error, 'NotFound')) throw error;
       });
     }
-    logger.info({ driver: name, slices: slices.length }, 'ResourceSlices of a missing DRA driver deleted');
+    logger.info({ driver: name, slices: slices.length }, 'deleted the ResourceSlices of a disconnected DRA driver');
     // Keeps the driver's name while an instance is still registered, because it may reconnect without registering
     // again.
     if (!isDue() || this.#instances.some((one) => one.name === name)) return;

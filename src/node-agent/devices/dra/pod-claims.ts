@@ -40,12 +40,16 @@ export async function fetchClaims(pod: WantedPod, api: NodeApi): Promise<Map<str
   const extended = pod.status?.extendedResourceClaimStatus?.resourceClaimName;
   const all = [...uses, ...(extended ? [{ localName: EXTENDED, name: extended, template: undefined }] : [])];
   const claims = all.map(async ({ localName, name, template }) => {
-    if (name === undefined) throw new Error(`the ResourceClaim for "${localName}" has not been created yet`);
+    if (name === undefined)
+      throw new Error(`the ResourceClaim for entry "${localName}" of spec.resourceClaims has not been created yet`);
     const claim = await api.get<ResourceClaim>(resources.resourceClaims, { namespace, name });
     if (template !== undefined && !isMadeFor(claim, podUid))
       throw new Error(`ResourceClaim "${name}" was not created for this pod`);
     const results = claim.status?.allocation && (claim.status.allocation.devices?.results ?? []);
-    if (!results) throw new Error(`ResourceClaim "${name}" is not allocated: let the scheduler place the pod`);
+    if (!results)
+      throw new Error(
+        `ResourceClaim "${name}" is not allocated. The scheduler allocates claims, and a pod that sets spec.nodeName bypasses it`,
+      );
     if (!isReservedFor(claim, podUid)) throw new Error(`ResourceClaim "${name}" is not reserved for this pod`);
     const drivers = [...new Set(results.map(({ driver }) => driver))];
     const allocation = results.map((one) => [one.request, one.driver, one.pool, one.device].join(' ')).join();

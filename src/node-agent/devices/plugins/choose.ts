@@ -31,7 +31,9 @@ export async function chooseDevices(
     const required = [...new Set([...reusable, ...previous.filter((id) => unused.has(id))])].slice(0, count);
     const available = new Set([...required, ...unused]);
     if (available.size < count)
-      throw new Error(`container "${container}" requests ${count}, but ${available.size} are healthy and free`);
+      throw new Error(
+        `container "${container}" requests ${count}, but the number of healthy, free devices is ${available.size}`,
+      );
     const preferred = prefer && required.length < count ? await prefer([...available], required, count) : [];
     const ranked = new Set([...required, ...preferred.filter((id) => available.has(id)), ...available]);
     const ids = [...ranked].slice(0, count);

@@ -89,10 +89,10 @@ export class DevicePlugins {
   async register(resource: string, versions: readonly string[], socket: string): Promise<() => void> {
     if (!versions.includes(API_VERSION))
       throw new Error(
-        `the plugin has API version ${versions.join(', ') || 'none'}, and this node needs ${API_VERSION}`,
+        `the device plugin offers ${versions.join(', ') || 'no API version'}, but this node needs ${API_VERSION}`,
       );
     if (!isExtendedResource(resource) || resource.split('/').length !== 2 || !RESOURCE_NAME.test(resource))
-      throw new Error(`"${resource}" is not a valid extended resource name, such as example.com/gpu`);
+      throw new Error(`"${resource}" is not a valid extended resource name; expected a name such as example.com/gpu`);
     const plugin = await Plugin.connect(socket);
     try {
       this.#inventory.add(resource);

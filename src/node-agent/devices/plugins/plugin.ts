@@ -85,7 +85,7 @@ export class Plugin {
   async allocate(devicesIds: string[], onNode: (path: string) => string): Promise<ContainerEdits> {
     const request = { containerRequests: [{ devicesIds }] };
     const [response] = (await this.#client.call(method.allocate, request, ALLOCATE_TIMEOUT_MS)).containerResponses;
-    if (!response) throw new Error('Allocate returned no container response');
+    if (!response) throw new Error('the device plugin returned no result for the container from Allocate');
     return {
       env: response.envs,
       annotations: response.annotations,
