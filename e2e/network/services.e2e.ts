@@ -287,7 +287,7 @@ test('connections opened before the other tests are still open', async () => {
 test('the kernel has rejected no rule update', () => {
   for (const worker of workers) {
     const log = readFileSync(join(cluster.dir, 'logs', `${worker}.log`), 'utf8');
-    expect(log.split('\n').filter((line) => line.includes('rules not applied'))).toEqual([]);
+    expect(log.split('\n').filter((line) => line.includes('cannot apply the nftables rules'))).toEqual([]);
   }
 });
 

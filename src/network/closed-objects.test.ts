@@ -13,7 +13,7 @@ function reached(table: Table, rule: string): readonly string[] {
 
 test.each([
   ['the kernel refuses', '192.0.2.0/24', 'no'],
-  ['has no rules', 'office', undefined],
+  ['has an invalid CIDR', 'office', undefined],
 ])('a policy that %s isolates a new pod in both directions and families', (_, cidr, refusal) => {
   const metadata = { namespace: 'a', name: 'one' };
   const object: NetworkPolicy = { metadata, spec: { ingress: [{}], egress: [{}, { to: [{ ipBlock: { cidr } }] }] } };

@@ -59,7 +59,7 @@ test.each<[Partial<MasterConfig>, string]>([
   ],
   [network({ nodeCidrMaskSize: 12 }), "nodeCidrMaskSize is 12, but a node's range must fit into podCidr 10.128.0.0/16"],
   [bgp({ asn: 2 ** 32 }), 'f.json: network.bgp.asn is 4294967296, but must be a whole number from 1 to 4294967295'],
-  [bgp({ peers: [] }), 'f.json: network.bgp.peers must name a router'],
+  [bgp({ peers: [] }), 'f.json: network.bgp.peers must list at least one router'],
   [
     bgp({ peers: [{ address: 'r1', asn: 1 }] }),
     'f.json: network.bgp.peers[0].address is "r1", which is not an IP address',

@@ -35,12 +35,12 @@ const excluded: Node = {
 };
 
 it.each<[string, Node, Node, string]>([
-  ['in service announces everything', ready, ready, '123'],
+  ['that is in service announces every address', ready, ready, '123'],
   ['that is excluded announces nothing', excluded, excluded, ''],
-  ['that is cordoned keeps what only it serves', cordoned, ready, '3'],
-  ['that is cordoned like all others goes on', cordoned, cordoned, '123'],
-  ['that is cordoned does not rely on an excluded one', cordoned, excluded, '123'],
-  ['that is cordoned does not rely on one that is not ready', cordoned, {}, '123'],
+  ['that is cordoned keeps the addresses that only it serves', cordoned, ready, '3'],
+  ['that is cordoned keeps all its addresses if every node is cordoned', cordoned, cordoned, '123'],
+  ['that is cordoned keeps all its addresses if the other node is excluded', cordoned, excluded, '123'],
+  ['that is cordoned keeps all its addresses if the other node is not ready', cordoned, {}, '123'],
 ])('a node %s', (_, own, other, expected) => {
   const keyed = <T>(...all: T[]) => new Map(all.map((one, index) => [`n${index + 1}`, one]));
   const cluster = {

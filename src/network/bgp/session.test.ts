@@ -92,7 +92,7 @@ it('closes the session when the hold timer expires, and reconnects with backoff'
 });
 
 it.each<[string, Partial<Open>, string, string]>([
-  ['of another system', { asn: 64_514 }, '2/2', 'the router is in autonomous system 64514, not 64513'],
+  ['in the wrong autonomous system', { asn: 64_514 }, '2/2', 'the router is in autonomous system 64514, not 64513'],
   [
     'without an identifier',
     { routerId: '0.0.0.0' },

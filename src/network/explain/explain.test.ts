@@ -113,9 +113,9 @@ describe('explain', () => {
     ).toContain('no endpoints: does its selector match any pod?');
     expect(text('10.1.1.99', 'b/client')).toContain('no pod has it');
     expect(text('192.0.2.77', 'b/client')).toContain('outside of the cluster');
-    expect(() => text('nothing')).toThrow('there is no pod with an address and no Service "a/nothing"');
-    expect(() => text('pod/nothing')).toThrow('there is no pod with an address "a/nothing"');
-    expect(() => text('service/nothing')).toThrow('there is no Service "a/nothing"');
+    expect(() => text('nothing')).toThrow('"a/nothing" is not the name of a pod with an IP address or of a Service');
+    expect(() => text('pod/nothing')).toThrow('"a/nothing" is not the name of a pod with an IP address');
+    expect(() => text('service/nothing')).toThrow('"a/nothing" is not the name of a Service');
     const headless = put('services', 'a/gone', { spec: { clusterIP: 'None' } });
     expect(text('service/gone', 'b/client', [headless])).toContain('its name does not resolve');
   });

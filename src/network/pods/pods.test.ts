@@ -101,10 +101,10 @@ describe('planPodNetwork', () => {
 
   it('reports unreachable nodes', () => {
     expect(plan([own, node('lost', [], ['10.1.9.0/24'])])!.problems).toEqual([
-      'no route to 10.1.9.0/24 of node lost: it has no address',
+      'no route to pod range 10.1.9.0/24 of node lost: the node has no InternalIP',
     ]);
     expect(plan([own, node('six', ['2001:db8::9'], ['10.1.9.0/24'])], 'never')!.problems).toEqual([
-      'no route to 10.1.9.0/24 of node six: it has no address of that IP family, and the overlay is "never"',
+      'no route to pod range 10.1.9.0/24 of node six: the node has no InternalIP of that IP family, and the overlay is "never"',
     ]);
   });
 });

@@ -91,7 +91,7 @@ describe('rules', () => {
     ['nobody', { ingress: [] }, []],
     ['everybody', { ingress: [{}] }, ['accept']],
     ['a port', { ingress: [{ ports: [{ port: 80 }] }] }, ['tcp dport 80 accept']],
-    ['all of a protocol', { ingress: [{ ports: [{ protocol: 'SCTP' }] }] }, ['meta l4proto sctp accept']],
+    ['all ports of a protocol', { ingress: [{ ports: [{ protocol: 'SCTP' }] }] }, ['meta l4proto sctp accept']],
     [
       'ports and ranges, which may overlap',
       {
@@ -114,7 +114,7 @@ describe('rules', () => {
       ['ip saddr { 10.0.0.0/16, 10.3.0.0-10.255.255.255 } accept'],
     ],
     [
-      'a block of IPv6, to it',
+      'egress to an IPv6 block',
       { policyTypes: ['Egress'], egress: [{ to: [{ ipBlock: { cidr: 'fd00::/8' } }] }] },
       ['ip6 daddr fd00::/8 accept'],
     ],
@@ -150,7 +150,7 @@ describe('peer selection', () => {
   ];
 
   it.each([
-    ['pods of the own namespace', { podSelector: { matchLabels: { x: '1' } } }, ['10.1.0.7']],
+    ['pods in the namespace of the policy', { podSelector: { matchLabels: { x: '1' } } }, ['10.1.0.7']],
     ['all pods of other namespaces', { namespaceSelector: { matchLabels: { n: 'b' } } }, ['10.1.0.8', '10.1.0.9']],
     [
       'pods of other namespaces',
@@ -163,7 +163,7 @@ describe('peer selection', () => {
       ['10.1.0.5', '10.1.0.7', '10.1.0.8', '10.1.0.9', 'fd00::5'],
     ],
     [
-      'this node’s DNS, by the labels that it has elsewhere',
+      'this node’s DNS server, by the labels of kube-dns',
       { namespaceSelector: {}, podSelector: { matchLabels: { 'k8s-app': 'kube-dns' } } },
       ['10.96.0.10'],
     ],

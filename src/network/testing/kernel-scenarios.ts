@@ -153,7 +153,7 @@ const scenarios: Record<string, (...numbers: number[]) => Promise<void>> = {
     await start(podOf('b', '10.1.0.2'));
     assert.equal(await arrives('10.1.0.1', '192.0.2.1'), false);
     assert.deepEqual([await arrives('10.1.0.2', '192.0.2.1'), await arrives('10.1.0.2', '192.0.2.2')], [true, false]);
-    assert.match(events.join('\n'), /^bad RulesNotLoaded: .*allows nothing.*nft refuses[^\n]*$/);
+    assert.match(events.join('\n'), /^bad RulesNotLoaded: .*allows nothing.*nft could not load[^\n]*$/);
     put('networkpolicies', policyOf('a', 'bad', [{}]));
     await start(podOf('a', '10.1.0.1'));
     assert.equal(await arrives('10.1.0.1', '192.0.2.1'), true);
@@ -167,7 +167,7 @@ const scenarios: Record<string, (...numbers: number[]) => Promise<void>> = {
     publish(4);
     await loaded(proxy.settled());
     for (const host of [1, 2, 3, 4]) assert.equal(await arrives(client, `10.96.0.${host}`, 80), host !== 2);
-    assert.match(events.join('\n'), /^s2 RulesNotLoaded: .*nft refuses[^\n]*$/);
+    assert.match(events.join('\n'), /^s2 RulesNotLoaded: .*nft could not load[^\n]*$/);
     publish(2);
     await loaded(proxy.settled());
     assert.equal(await arrives(client, '10.96.0.2', 80), true);

@@ -14,7 +14,14 @@ const pod = (uid: string, ...resources: object[]) =>
 describe('podLimitsOf', () => {
   it.each([
     ['Guaranteed', pod('a', amounts('1', '100'), amounts('500m', '50')), '/p/kubepods/poda', 1536, 150_000, 150],
-    ['Burstable, one without limits', pod('b', amounts('1', '100'), {}), '/p/kubepods/burstable/podb', 1024, 0, 0],
+    [
+      'Burstable, with an unlimited container',
+      pod('b', amounts('1', '100'), {}),
+      '/p/kubepods/burstable/podb',
+      1024,
+      0,
+      0,
+    ],
     ['BestEffort', pod('c', {}), '/p/kubepods/besteffort/podc', 2, 0, 0],
   ])('%s', (_, of, folder, cpuShares, cpuQuotaUs, memoryBytes) => {
     expect(podCgroup('/p', of)).toBe(folder);

@@ -47,11 +47,11 @@ it('readTopology reads the online CPUs, including those without topology files',
 describe('pickCpus', () => {
   it.each([
     ['a whole core', [], 2, '0,8'],
-    ['the rest of a split core', [1], 1, '9'],
-    ['a whole core and the rest of a split one', [1], 3, '0,8-9'],
-    ['the fuller socket', [4, 12], 2, '5,13'],
-    ['the socket that has enough', [0], 8, '4-7,12-15'],
-    ['one socket whole before the next', [0], 10, '1,4-7,9,12-15'],
+    ['the free thread of a partly used core', [1], 1, '9'],
+    ['a whole core and the free thread of a partly used one', [1], 3, '0,8-9'],
+    ['CPUs from the socket with fewer free CPUs', [4, 12], 2, '5,13'],
+    ['CPUs from the socket that has enough free', [0], 8, '4-7,12-15'],
+    ['all CPUs of one socket before using the next', [0], 10, '1,4-7,9,12-15'],
   ])('takes %s', (_, taken: number[], count, expected) => {
     const free = machine.filter(({ id }) => !taken.includes(id));
     expect(formatCpuList(pickCpus(free, count).map(({ id }) => id))).toBe(expected);

@@ -23,7 +23,7 @@ it('keeps the previous devices that are still free', async () => {
 
 it('throws when too few devices are free', async () => {
   await expect(chooseDevices([request(1), request(2)], ['a', 'b'], undefined)).rejects.toThrow(
-    'container "app" requests 2, but 1 are healthy and free',
+    'container "app" requests 2, but the number of healthy, free devices is 1',
   );
 });
 

@@ -109,7 +109,7 @@ describe('allocation', () => {
     await register({ sick: 'Unhealthy', ...both });
     expect(amounts()).toBe('2/3');
     const outcomes = await Promise.all(['one', 'two', 'three'].map((uid) => run(podWith(uid)).catch(String)));
-    expect(outcomes).toEqual(['a', 'b', expect.stringContaining('0 are healthy and free')]);
+    expect(outcomes).toEqual(['a', 'b', expect.stringContaining('healthy, free devices is 0')]);
     await node.devices.release('two');
     expect(await run(podWith('three'))).toBe('b');
   });
