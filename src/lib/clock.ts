@@ -30,7 +30,7 @@ export function isFromFuture(recordedMs: number, nowMs: number): boolean {
 
 /** A clock that moves only through `advance`. Timers fire in order of their deadline. */
 export class ManualClock implements Clock {
-  /** Added to the wall clock only, to simulate one that is wrong. */
+  /** Added to the wall clock only, to simulate a wrong system time. */
   wallOffsetMs = 0;
   #nowMs: number;
   #timers: { atMs: number; sequence: number; callback: () => void }[] = [];
@@ -56,7 +56,7 @@ export class ManualClock implements Clock {
     };
   }
 
-  /** Moves time forward by `durationMs` and runs what has come due, including timers set meanwhile. */
+  /** Moves time forward by `durationMs` and runs the timers that become due, including those set by their callbacks. */
   advance(durationMs: number): void {
     const endMs = this.#nowMs + durationMs;
     for (;;) {

@@ -1,4 +1,4 @@
-/** The kernel's notation for a set of CPUs: `0-3,8`. Pure. */
+/** Parses and formats the kernel's notation for a set of CPUs: `0-3,8`. Pure. */
 
 /** The largest CPU count that Linux supports. */
 const MAX_CPUS = 8192;
@@ -6,7 +6,7 @@ const MAX_CPUS = 8192;
 /**
  * Returns the CPU numbers, sorted and without duplicates.
  *
- * @throws Error if the syntax is invalid
+ * @throws Error if the syntax is invalid or a number is too large
  */
 export function parseCpuList(text: string): number[] {
   const cpus = new Set<number>();

@@ -26,7 +26,7 @@ const valid = new RegExp(
   `^[a-zA-Z0-9.:\\[\\]-]+/${part}(?:/${part})*(?::\\w[\\w.-]{0,127}|@[A-Za-z][A-Za-z0-9+._-]*:[0-9a-fA-F]{32,})$`,
 );
 
-/** Returns false for malformed names such as `Nginx`, `nginx latest` or `nginx:`. An image ID is valid. */
+/** Returns false for malformed names such as `Nginx`, `nginx latest` or `nginx:`. An image ID counts as valid. */
 export function isValidReference(reference: string): boolean {
   return /^(?:sha256:)?[0-9a-f]{64}$/.test(reference) || valid.test(normalizeReference(reference));
 }

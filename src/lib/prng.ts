@@ -52,7 +52,7 @@ export class Prng {
     return this.float() < probability;
   }
 
-  /** One element of a list that is not empty. */
+  /** Returns a random element. The list must not be empty. */
   pick<T>(items: readonly T[]): T {
     return items[this.integer(0, items.length - 1)]!;
   }

@@ -10,7 +10,8 @@ import {
 } from './outputs/index.ts';
 
 /**
- * Creates the output. The caller must have resolved the Secret references; one that remains counts as missing.
+ * Creates the output. The caller must have resolved the Secret references; an unresolved reference is reported as a
+ * missing Secret.
  *
  * @throws Error that describes the problem
  */

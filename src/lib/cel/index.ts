@@ -40,7 +40,7 @@ export interface CompiledExpression {
   /**
    * Returns the result as a JSON value. A missing variable is an error only if it is read.
    *
-   * @throws CelEvaluationError, or CelBudgetError once the budget is used up.
+   * @throws CelEvaluationError, or CelBudgetError once the cost exceeds the budget.
    */
   evaluate(variables: Readonly<Record<string, unknown>>, options?: EvaluateOptions): unknown;
   /** Like `evaluate`, but returns the CEL value and the cost. */

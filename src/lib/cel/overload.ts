@@ -15,7 +15,8 @@ export interface SizedArgument {
 
 export interface CallCost {
   /**
-   * Estimates the call's cost, excluding its arguments, and the result's `size`. Undefined selects the default cost.
+   * Estimates the call's cost, excluding its arguments, and the result's `size`. Returns undefined to use the default
+   * cost.
    */
   estimate(args: readonly SizedArgument[]): { readonly cost: Range; readonly size?: Range | undefined } | undefined;
   actual(args: readonly Value[], result: Value): number;

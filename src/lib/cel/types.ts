@@ -42,7 +42,7 @@ export interface StructType {
   readonly name: string;
   /** Keyed by CEL name. Recursive types implement this as a getter. */
   readonly fields: ReadonlyMap<string, StructField>;
-  /** Whether undeclared fields of any type are allowed. */
+  /** Whether the object may also have undeclared fields, which can be of any type. */
   readonly open?: boolean | undefined;
 }
 
@@ -75,7 +75,7 @@ export const stringType: ScalarType = { kind: 'string' };
 export const bytesType: ScalarType = { kind: 'bytes' };
 export const timestampType: ScalarType = { kind: 'timestamp' };
 export const durationType: ScalarType = { kind: 'duration' };
-/** The type of a subexpression that failed the check. It suppresses follow-up errors. */
+/** The type of a subexpression that failed type checking. It suppresses follow-up errors. */
 export const errorType: ScalarType = { kind: 'error' };
 
 export function listOf(element: CelType, identity?: ListType['identity']): ListType {
@@ -168,7 +168,7 @@ export function sameType(a: CelType, b: CelType): boolean {
   }
 }
 
-/** The bindings of type parameters during the check of one expression. */
+/** The bindings of type parameters while one expression is type-checked. */
 export class TypeBindings {
   private bindings = new Map<string, CelType>();
   private counter = 0;

@@ -14,7 +14,7 @@ export class Uint {
   }
 }
 
-/** `optional.of(value)`, or `optional.none()` where `value` is undefined. */
+/** `optional.of(value)`, or `optional.none()` if `value` is undefined. */
 export class Optional {
   readonly value: Value | undefined;
 
@@ -127,7 +127,7 @@ export class EntryMap extends MapValue {
     return this.#entries.size;
   }
 
-  /** @throws CelEvaluationError for a duplicate key. */
+  /** @throws CelEvaluationError for a duplicate key or an unsupported key type. */
   insert(key: Value, value: Value): void {
     const id = keyOf(key);
     if (this.#entries.has(id)) throw new CelEvaluationError(`insert failed: key ${String(unwrap(key))} already exists`);
@@ -257,8 +257,8 @@ function keyOf(key: Value): string {
 }
 
 /**
- * Converts a JSON value to a CEL value; a CEL object is returned unchanged. `type` determines how numbers and strings
- * are read.
+ * Converts a JSON value to a CEL value. An object that is already a CEL value is returned unchanged. `type` determines
+ * how numbers and strings are read.
  */
 export function fromJson(value: unknown, type: CelType = dynType): Value {
   switch (typeof value) {
@@ -364,7 +364,10 @@ export function nameOfType(value: Value): string {
   return isTimestamp(value) ? 'google.protobuf.Timestamp' : 'google.protobuf.Duration';
 }
 
-/** Returns the size used in cost calculations: characters, bytes or elements, and 1 for other values. */
+/**
+ * Returns the size used in cost calculations: the number of characters, bytes, elements or map entries. An opaque value
+ * defines its own size, an optional has the size of its content, and other values count as 1.
+ */
 export function sizeOf(value: Value): number {
   if (typeof value === 'string') return codePoints(value);
   if (value === null || typeof value !== 'object') return 1;
@@ -416,7 +419,7 @@ function equalLists(a: ListValue, b: ListValue): boolean {
     }
     return true;
   }
-  // Set lists and map lists ignore order.
+  // Lists with set or map semantics are compared regardless of order.
   const identity = a.identity;
   if (identity === 'set') return [...a].every((item) => [...b].some((other) => equal(item, other)));
   const byKey = new Map(Array.from(b, (item) => [itemKey(item, identity.keys), item]));
@@ -426,7 +429,7 @@ function equalLists(a: ListValue, b: ListValue): boolean {
   });
 }
 
-/** Returns the key of an item in a map list. */
+/** Returns the key of an item in a list with map semantics. */
 export function itemKey(item: Value, keys: readonly string[]): string {
   if (!(item instanceof MapValue)) return JSON.stringify(unwrap(item));
   return JSON.stringify(keys.map((key) => unwrap(item.get(key) ?? null)));

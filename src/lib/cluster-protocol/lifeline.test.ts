@@ -34,7 +34,7 @@ function watch(port: number): { ended: Promise<void>; watch: LifelineWatch } {
   return { ended: promise, watch: line };
 }
 
-/** Starts and kills the program above, and returns which closed first: its lifeline or its own socket. */
+/** Starts and kills the program above, and returns which closed first: the lifeline or the program's own socket. */
 async function firstToEnd(): Promise<string> {
   const free = [await freePort(), await freePort()].map(String);
   const child = spawn(process.execPath, ['--input-type=module', '--eval', program, ...free], {

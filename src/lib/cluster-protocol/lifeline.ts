@@ -43,7 +43,10 @@ export interface LifelineEnd {
 }
 
 export interface Lifeline extends LifelineEnd {
-  /** Closes this process's descriptor. The lifeline then depends on the tie process, or is cut if there is none. */
+  /**
+   * Closes this process's descriptor. The lifeline then stays open only if {@link tieLifeline} has spawned a process
+   * that holds the descriptor.
+   */
   release(): void;
 }
 

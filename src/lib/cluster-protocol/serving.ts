@@ -1,4 +1,7 @@
-/** The interface through which a master's listeners read its serving state (`src/server/serving/serving-state.ts`). */
+/**
+ * The interface through which a master's listeners learn whether its replica is current enough to serve watches
+ * (`src/server/serving/serving-state.ts`).
+ */
 export interface Serving {
   /** Returns why this master's replica may be stale, or undefined while it may serve watches. */
   staleReason(): string | undefined;

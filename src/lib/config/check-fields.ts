@@ -13,8 +13,8 @@ export interface CheckOptions {
   /** The base directory for relative paths. */
   readonly folder: string;
   /**
-   * Called for each unknown field. An unknown field is only a warning, because an older version must start with a newer
-   * version's file.
+   * Called for each unknown field. An unknown field is only a warning, because an older version must be able to start
+   * with a newer version's file.
    */
   readonly onUnknown: (message: string) => void;
 }

@@ -1,4 +1,4 @@
-/** The fields of a configuration file as a table for docs/reference/configuration.md. Pure. */
+/** Renders the fields of a configuration file as a table for docs/reference/configuration.md. Pure. */
 import type { Field, Fields, Value } from './fields.ts';
 
 export function describeFields(fields: Fields): string {

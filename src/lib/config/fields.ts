@@ -8,7 +8,7 @@ interface About {
   /** The description in the manual, one or two sentences. */
   readonly meaning: string;
   readonly required?: true;
-  /** The default shown in the manual. Omit it if an absent field has its own meaning. */
+  /** The default shown in the manual. Omit it if leaving the field out is not equivalent to any value. */
   readonly default?: string;
   /** The field applies only if the given sibling field has the given value. Otherwise `required` is ignored. */
   readonly only?: { readonly field: string; readonly is: string };
@@ -19,8 +19,8 @@ export type Value =
   /** `host:port`; IPv6 in brackets. */
   | { readonly type: 'address' }
   /**
-   * A path relative to the file. `exists` requires it to be readable; `besides` matches accepted values that are not
-   * paths.
+   * A path, resolved against the directory of the configuration file. `exists` requires it to be readable; `besides`
+   * matches accepted values that are not paths.
    */
   | { readonly type: 'path'; readonly exists?: true; readonly besides?: RegExp }
   | { readonly type: 'number'; readonly min: number; readonly max: number }

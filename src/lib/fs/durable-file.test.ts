@@ -7,7 +7,9 @@ import { writeDurably } from '../tls/pair-files.ts';
 import { makeDirectory, makeDirectorySync, removeDurablySync, replaceFile, replaceFileSync } from './durable-file.ts';
 import { writeKept } from './state-file.ts';
 
-/** Records every sync under the name that the file had at that moment. `failure` fails the syncs of matching paths. */
+/**
+ * Records every sync under the name that the file had at that moment. `failure` makes the syncs of matching paths fail.
+ */
 const disk = vi.hoisted(() => ({
   synced: [] as string[],
   failure: undefined as { path: RegExp; code: string } | undefined,

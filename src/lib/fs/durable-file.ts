@@ -85,12 +85,12 @@ export function removeDurablySync(path: string): void {
   if (existsSync(dirname(path))) syncDirectorySync(dirname(path));
 }
 
-/** Like `syncPath`, but accepts a directory that cannot be synced at all. */
+/** Like `syncPath`, but ignores the errors which mean that the directory cannot be synced at all. */
 export async function syncDirectory(path: string): Promise<void> {
   await syncPath(path).catch(unlessUnsupported);
 }
 
-/** Like `syncPathSync`, but accepts a directory that cannot be synced at all. */
+/** Like `syncPathSync`, but ignores the errors which mean that the directory cannot be synced at all. */
 export function syncDirectorySync(path: string): void {
   try {
     syncPathSync(path);

@@ -15,7 +15,7 @@ import type { ReloadingCertificates } from '../tls/reloading-certificates.ts';
 import { serverTls } from '../tls/server-policy.ts';
 
 const handshakeTimeoutMs = 10_000;
-/** At most this many TLS handshakes begin in one turn of the event loop. */
+/** The number of listening sockets, which limits how many TLS handshakes begin in one turn of the event loop. */
 const sockets = 16;
 /**
  * The listen backlog is short, so that an accepted client is served before it times out. With a long backlog, thousands

@@ -100,6 +100,6 @@ export function withImports(files: Iterable<DescFile>): FileDescriptorProto[] {
     for (const dependency of file.dependencies) collect(dependency);
   };
   for (const file of files) collect(file);
-  // `proto.name` ends in `.proto`, as imports write it.
+  // `proto.name` ends in `.proto`, so it matches the names used in imports.
   return [...found].map(({ proto }) => proto);
 }

@@ -1,7 +1,7 @@
 import * as grpc from '@grpc/grpc-js';
 import { http2SessionLimits } from '../http/http2-limits.ts';
 
-/** Disables channelz, whose statistics for each connection, call and message are unused. */
+/** Disables channelz, because Trimast does not use its statistics for each connection, call and message. */
 export const withoutChannelz = { 'grpc.enable_channelz': 0 } as const;
 
 /** Creates a grpc-js server with raised HTTP/2 limits, so that it does not close the connections of busy clients. */

@@ -163,8 +163,8 @@ export class GrpcClient<S extends DescService> {
     return new Promise((resolve, reject) => {
       this.#client.waitForReady(Date.now() + timeoutMs, (error) => {
         if (!error) resolve();
-        // While the channel is still connecting, rejects without a diagnostic connection: nothing has failed yet, and
-        // it would cost a busy server another handshake.
+        // If the channel is still connecting, rejects without opening a diagnostic connection: nothing has failed yet,
+        // and it would cost a busy server another handshake.
         else if (this.state === grpc.connectivityState.CONNECTING) reject(error);
         else this.#rejectWithReason(error, reject);
       });
@@ -222,8 +222,8 @@ export interface TlsFiles {
 }
 
 /**
- * Mutual TLS, from PEM files. The server's certificate must name the host or the IP address that {@link GrpcClient} was
- * given.
+ * Returns client credentials for mutual TLS, read from PEM files. The server's certificate must be valid for the host
+ * or IP address that {@link GrpcClient} was given.
  */
 export function clientCredentials(tls: TlsFiles): grpc.ChannelCredentials {
   const [ca, key, cert] = [readFileSync(tls.caFile), readFileSync(tls.keyFile), readFileSync(tls.certFile)];

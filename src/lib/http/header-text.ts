@@ -1,6 +1,6 @@
 /**
- * Converts text in HTTP headers. Go programs such as Kubernetes use UTF-8, while Node.js treats each byte as one
- * character. Pure.
+ * Converts the text encoding of HTTP headers. Go programs such as Kubernetes use UTF-8, while Node.js treats each byte
+ * as one character. Pure.
  */
 
 /** Decodes a received header value. Invalid UTF-8 becomes U+FFFD. */
@@ -14,8 +14,8 @@ export function writeHeaderText(text: string): string {
 }
 
 /**
- * Returns each header's values separately. The `headers` object of Node.js joins them with commas, which values may
- * contain.
+ * Returns each header's values separately. The `headers` object of Node.js joins them with commas, which is ambiguous
+ * if a value contains a comma.
  */
 export function headerValues(rawHeaders: readonly string[]): ReadonlyMap<string, readonly string[]> {
   const found = new Map<string, string[]>();

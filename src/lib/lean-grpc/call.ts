@@ -265,7 +265,8 @@ export class Call extends ServerStream {
 
   /** Reassembles messages that do not map to exactly one frame. */
   #assemble(bytes: Buffer, windowBytes: number): void {
-    // A message may exceed the window, so partial data is credited as long as the handler consumes complete messages.
+    // A message may be larger than the flow-control window, so window is returned for partial messages too, as long as
+    // the handler keeps consuming complete ones.
     this.#uncredited += windowBytes;
     this.#partial ??= [];
     keepPart(this.#partial, bytes);

@@ -1,4 +1,4 @@
-/** Tests ClientStream against the lean server and against grpc-js. */
+/** Tests ClientStream against Trimast's own gRPC server (LeanServer) and against grpc-js. */
 import { createServer, type Socket } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import * as grpc from '@grpc/grpc-js';

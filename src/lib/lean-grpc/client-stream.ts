@@ -29,7 +29,7 @@ import { GrpcError, type GrpcStatus, grpcStatus } from './status.ts';
 /** A silent connection is pinged after this time, and closed if it stays silent for as long again. */
 const keepaliveMs = 1_000;
 const maxResponseBytes = 1 << 20;
-/** With this many bytes unsent, the stream is not writable. */
+/** The stream is not writable while at least this many bytes are unsent. */
 const highWaterBytes = 256 << 10;
 
 export interface ClientStreamOptions {

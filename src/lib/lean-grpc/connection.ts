@@ -74,7 +74,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
   readonly #streams = new Map<number, ServerStream>();
   /** Streams with queued data that wait for the socket or the connection window, but not for their own window. */
   readonly #ready = new Set<ServerStream>();
-  /** The memory used by queued responses, and the calls that are deferred until it drops. */
+  /** The memory used by queued responses, and the calls that are deferred until that memory use drops. */
   #heldBytes = 0;
   readonly #notBegun = new Set<Call>();
   #pumping = false;
@@ -84,7 +84,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
   #draining = false;
   #flushWanted = false;
   #networkFull = false;
-  /** The highest stream that was accepted, for GOAWAY. */
+  /** The highest stream ID that was accepted, which GOAWAY reports. */
   #lastStream = 0;
   #window = defaultWindowBytes;
   #initialWindow = defaultWindowBytes;

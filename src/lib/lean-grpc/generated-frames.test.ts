@@ -1,4 +1,7 @@
-/** Generated frame sequences, from valid to damaged, against one connection. TRIMAST_FRAME_RUNS lengthens the run. */
+/**
+ * Feeds generated frame sequences, both valid and damaged, to a ServerConnection. TRIMAST_FRAME_RUNS sets the number of
+ * sequences.
+ */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Method } from './call.ts';

@@ -1,4 +1,4 @@
-/** The limits of the lean gRPC server. A server can override those in {@link LeanLimits}. */
+/** The limits of Trimast's own gRPC server (LeanServer). A server can override those in {@link LeanLimits}. */
 
 /** The maximum size of a request message: etcd's 1.5 MiB plus its 512 KiB allowance for overhead. */
 export const maxMessageBytes = 2 * 1024 * 1024;
@@ -35,12 +35,14 @@ export const handshakeTimeoutMs = 10_000;
 export const keepaliveIntervalMs = 120_000;
 export const keepaliveTimeoutMs = 20_000;
 /**
- * The maximum number of pings and other frames that need an ack, with no data in between, per {@link strikeWindowMs}.
+ * The maximum number of PING and SETTINGS frames that a client may send per {@link strikeWindowMs}. Sending response
+ * data resets the count.
  */
 export const maxControlFrames = 1_000;
 /**
- * The maximum number of streams that a client may reset before their response, per {@link strikeWindowMs}, against the
- * "rapid reset" attack. A client with 1,000 concurrent calls that each time out after 100 ms stays below it.
+ * The maximum number of streams that a client may reset before their response, per {@link strikeWindowMs}. This defends
+ * against the "rapid reset" attack. A client with 1,000 concurrent calls that each time out after 100 ms stays below
+ * it.
  */
 export const maxResets = 200_000;
 export const strikeWindowMs = 10_000;

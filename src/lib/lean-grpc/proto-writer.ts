@@ -62,7 +62,7 @@ export class ProtoWriter {
     return written;
   }
 
-  /** An int64 or uint64 within 2^53; 0 is the default and not written. */
+  /** Writes an int64 or uint64 of magnitude up to 2^53. The default value 0 is omitted. */
   number(field: number, value: number): void {
     if (value === 0) return;
     this.#tag(field, 0);

@@ -48,6 +48,6 @@ function validAs(headers: readonly Header[]): HeaderBlock['validAs'] {
 function isValidField(name: string, value: string): boolean {
   if (name === 'te') return value === 'trailers';
   if (name === 'content-length') return /^\d+$/.test(value);
-  // Visible ASCII without the colon and capital letters.
+  // A name may contain only visible ASCII characters, except the colon and capital letters.
   return /^[!-9;-@[-~]+$/.test(name) && !connectionHeaders.has(name);
 }

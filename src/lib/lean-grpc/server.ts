@@ -30,8 +30,8 @@ export interface LeanServerOptions {
   /** Keyed by path: `/package.Service/Method`. */
   readonly methods: ReadonlyMap<string, Method>;
   /**
-   * The certificates, as PEM files or PEM data. Clients must have a certificate signed by this CA. If absent,
-   * connections are unencrypted, for tests.
+   * The CA, certificate and key, as PEM files or PEM data. Clients must have a certificate signed by that CA. If
+   * absent, connections are unencrypted, for tests.
    */
   readonly tls?: { readonly caFile: string; readonly certFile: string; readonly keyFile: string } | TlsPems | undefined;
   readonly limits?: Partial<LeanLimits> | undefined;
@@ -265,7 +265,8 @@ export class LeanServer {
     });
     socket.on('drain', () => {
       socket.resume();
-      // Resume in a new turn, so that a large response on a fast network does not block other work.
+      // Resume sending in a later turn of the event loop, so that a large response on a fast network does not block
+      // other work.
       setImmediate(() => connection.drained());
     });
     // HTTP/2 has no half-open connections, so close when the client does.
@@ -302,7 +303,7 @@ export class LeanServer {
     const nowMs = performance.now();
     const { keepaliveIntervalMs, keepaliveTimeoutMs } = this.#limits;
     for (const peer of this.#peers) {
-      // This runs once per timeout period, but starts a check only once per keepalive interval.
+      // This method runs once per keepalive timeout, but starts a liveness check only once per keepalive interval.
       if (peer.silentSinceMs === undefined) {
         if (Math.floor(nowMs / keepaliveTimeoutMs) % (keepaliveIntervalMs / keepaliveTimeoutMs) !== 0) continue;
         if (!peer.connection.checkAlive()) peer.silentSinceMs = nowMs;

@@ -1,8 +1,8 @@
 /**
  * Checks whether a history is linearizable: whether a single key-value map could have executed the operations in some
  * order, each between its call and its return. It uses the Wing and Gong search with Lowe's memoization of (completed
- * operations, state). An operation with an unknown outcome may take effect at any time after its call, or never. Pure,
- * so simulated and real histories use the same code.
+ * operations, state). An operation with an unknown outcome may take effect at any time after its call, or never. The
+ * check does no I/O, so it serves both simulated and real histories.
  *
  * Keys that share no operation are checked separately, since a history is linearizable exactly when each partition is.
  * The search is bounded; a partition that exceeds the bound is `undecided`, never `ok`.
@@ -117,7 +117,7 @@ type State = readonly Value[];
 
 interface Frame {
   readonly state: State;
-  /** Within a chain of operations with unknown outcome, the state before the chain. */
+  /** While consecutive operations with unknown outcome are being applied, the state before the first of them. */
   readonly chainFrom: State | undefined;
   /** Operations that may come next, completed ones first. */
   readonly candidates: readonly number[];

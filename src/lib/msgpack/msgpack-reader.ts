@@ -25,7 +25,7 @@ export type MsgpackValue =
 const maxDepth = 64;
 /** The memory limit per top-level value. One input byte can become an object, so the input size does not bound it. */
 const maxMemoryBytes = 128 * 2 ** 20;
-/** Estimated sizes, excluding the content of strings. */
+/** The estimated memory use of decoded values in bytes, excluding the content of strings. */
 const memoryBytes = { value: 32, view: 120, map: 200 } as const;
 
 export class MsgpackReader {
@@ -65,7 +65,7 @@ export class MsgpackReader {
   }
 
   /**
-   * Binary values are views into the input.
+   * Decodes the next value. Binary values are views into the input.
    *
    * @throws MsgpackError
    */

@@ -1,6 +1,6 @@
 /**
- * Checks whether a configured address belongs to this machine. A successful bind does not prove that if
- * `ip_nonlocal_bind` is set.
+ * Checks whether a configured address belongs to this machine. A successful bind is no proof, because with
+ * `ip_nonlocal_bind` any address can be bound.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP, isIPv6, SocketAddress } from 'node:net';

@@ -40,7 +40,7 @@ export interface Reach {
   readonly route?: ((destination: Destination) => Promise<Route>) | undefined;
 }
 
-/** @throws Error from the system, or with the proxy's response status */
+/** @throws Error if the connection fails, `route` refuses the destination, or the proxy rejects the CONNECT request */
 export async function dial(
   host: string,
   port: number,

@@ -7,7 +7,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { getCACertificates } from 'node:tls';
 
-/** The bundle paths of Debian, Fedora, openSUSE, RHEL and Alpine. The first that exists is used. */
+/** The CA bundle paths of Debian, Fedora, openSUSE, RHEL and Alpine. The first readable one is used. */
 const files = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/tls/certs/ca-bundle.crt',

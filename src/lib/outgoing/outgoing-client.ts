@@ -26,7 +26,7 @@ export interface OutgoingOptions extends Trust, Reach {
   readonly connect?: ((signal: AbortSignal) => Promise<Duplex>) | undefined;
   /** The maximum number of concurrent connections per host; further requests wait. Default: 32. */
   readonly maxSockets?: number | undefined;
-  /** The timeout for TCP, proxy and TLS setup together. Default: 10,000. */
+  /** The timeout in milliseconds for TCP, proxy and TLS setup together. Default: 10,000. */
   readonly connectTimeoutMs?: number | undefined;
   /** The source of the proxy variables. Default: `process.env`. */
   readonly env?: NodeJS.ProcessEnv | undefined;
@@ -39,7 +39,9 @@ export interface OutgoingRequest {
   readonly body?: Uint8Array | undefined;
   /** Aborts the whole exchange, including the response body. */
   readonly signal?: AbortSignal | undefined;
-  /** The idle timeout: how long the service may neither send nor accept data. Default: 60,000. */
+  /**
+   * The idle timeout in milliseconds: how long the service may go without sending or accepting data. Default: 60,000.
+   */
   readonly silenceMs?: number | undefined;
 }
 
@@ -58,7 +60,7 @@ export class OutgoingClient {
   /**
    * Returns the response, whatever its status.
    *
-   * @throws Error with the system's code, or the signal's reason
+   * @throws Error with a system error code such as ECONNREFUSED, or the signal's abort reason
    */
   async send(outgoing: OutgoingRequest): Promise<IncomingMessage> {
     const { url } = outgoing;

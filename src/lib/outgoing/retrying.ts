@@ -6,7 +6,7 @@ export interface RetryPolicy {
   readonly factor: number;
   /** Whether the error is transient. */
   readonly isPassing: (error: unknown) => boolean;
-  /** Aborting it prevents further attempts. */
+  /** Aborting this signal prevents further attempts. */
   readonly signal?: AbortSignal | undefined;
 }
 

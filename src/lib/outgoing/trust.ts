@@ -6,7 +6,7 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import { machineRoots } from './machine-roots.ts';
 
 export interface ClientIdentity {
-  /** PEM. */
+  /** The PEM-encoded certificate. */
   readonly cert: Buffer;
   readonly key: Buffer;
 }

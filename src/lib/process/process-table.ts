@@ -1,4 +1,4 @@
-/** The processes of this host, from `/proc`. */
+/** Lists, inspects and kills the processes of this host, using `/proc`. */
 import { readdir, readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 

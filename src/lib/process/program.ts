@@ -1,4 +1,7 @@
-/** Compares the running program with the one now installed, and restarts the process as the installed one. */
+/**
+ * Detects whether another build of Trimast was installed after this process started, and restarts the process with the
+ * installed build.
+ */
 import { readFileSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -6,11 +9,11 @@ import { flushLog } from '../logger.ts';
 import { optionsForRestart } from '../runtime-tuning/runtime-flags.ts';
 
 /**
- * The source of the entry point of cluster members. In a checkout, they run from a bundle built from that file
- * (src/cli/host/member-program.ts).
+ * The source file of the entry point for cluster members. In a Git checkout, members run from a bundle built from this
+ * file (src/cli/host/member-program.ts).
  */
 const memberSource = fileURLToPath(new URL('../../cli/member-main.ts', import.meta.url));
-/** `EX_TEMPFAIL`, which asks the supervisor for a restart if the process cannot re-execute itself. */
+/** `EX_TEMPFAIL`. A process that cannot re-execute itself exits with this code, so that its supervisor restarts it. */
 const restartExitCode = 75;
 const packageFile = new URL('../../../package.json', import.meta.url);
 

@@ -1,4 +1,4 @@
-/** AWS Signature Version 4 for S3: the headers of one signed request. Pure. */
+/** Signs S3 requests with AWS Signature Version 4. Pure. */
 import { createHash, createHmac } from 'node:crypto';
 
 export interface S3Credentials {
@@ -24,7 +24,7 @@ export function sha256Hex(bytes: string | Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex');
 }
 
-/** RFC 3986, with upper-case hexadecimal digits: what AWS calls UriEncode. */
+/** Percent-encodes text as in RFC 3986, with upper-case hexadecimal digits. AWS calls this UriEncode. */
 export function uriEncode(text: string): string {
   return encodeURIComponent(text).replace(
     /[!'()*]/g,

@@ -1,7 +1,7 @@
 /**
  * The dictionary that primes SPDY/3's header compression (SPDY Protocol Draft 3, section 2.6.10.1): common header
- * names, each with its length as four bytes big-endian, then fragments of common values. Its Adler-32 is 0xe3c6a7c2,
- * which every stream's first bytes carry.
+ * names, each with its length as four bytes big-endian, then fragments of common values. Its Adler-32 checksum,
+ * 0xe3c6a7c2, appears in the header of each zlib stream.
  */
 
 const names =

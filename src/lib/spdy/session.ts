@@ -32,7 +32,7 @@ export interface SpdySessionOptions {
 }
 
 export class SpdySession {
-  /** Resolves when the connection is over, with the error that ended it, if any. Never rejects. */
+  /** Resolves when the connection has ended, with the error that ended it, if any. Never rejects. */
   readonly closed: Promise<Error | undefined>;
   readonly #connection: Duplex;
   readonly #options: SpdySessionOptions;

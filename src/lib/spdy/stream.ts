@@ -21,7 +21,7 @@ export interface StreamPort {
 export interface StreamLimits {
   /** The peer's initial flow-control window. */
   readonly sendWindowBytes: number;
-  /** Unread bytes at which `receive` asks the session to wait. */
+  /** The number of unread bytes at which `receive` makes the session pause reading. */
   readonly maxBufferBytes: number;
   /** Credit is granted in portions of at least this size. */
   readonly creditBytes: number;

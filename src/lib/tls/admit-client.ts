@@ -82,7 +82,8 @@ export function admitClient(socket: TLSSocket, ca: Buffer | string, log: Refusal
   if (problem !== undefined) log.refused(address, problem);
   if (socket.alpnProtocol !== notesProtocol) return problem;
   void exchangeNotes(socket, { nowMs: Date.now(), problem }).then((note) => {
-    // Logs the problem that the client reports with this server's certificate only if the client is authenticated.
+    // The client reports any problem that it has with this server's certificate. That report is logged only if the
+    // client is authenticated.
     if (note?.problem !== undefined && problem === undefined) log.wasRefused(address, note.problem);
   });
   return 'notes';

@@ -5,7 +5,7 @@ import { describeClientRefusal, exchangeNotes, notesProtocol } from './handshake
 import { parseCertificates } from './pem.ts';
 
 const timeoutMs = 3_000;
-/** A larger clock difference is included in the explanation. */
+/** If the two clocks differ by more than this, the explanation says so. */
 const clockToleranceMs = 30_000;
 
 export interface ExplainOptions {
@@ -33,7 +33,7 @@ export async function explained(error: Error, options: ExplainOptions): Promise<
   return reason === undefined ? error : new CertificateRefusal(reason, { cause: error });
 }
 
-/** Returns undefined if the certificates are fine or the server does not respond. */
+/** Returns the explanation, or undefined if the certificates are fine or the server does not respond. */
 export async function explainConnection(options: ExplainOptions): Promise<string | undefined> {
   const { host, port, ca, cert, key, checkServer } = options;
   const address = `${host.includes(':') ? `[${host}]` : host}:${port}`;

@@ -25,7 +25,7 @@ export function backdateMs(lifeMs: number): number {
   return Math.min(mostBackdateMs, lifeMs * backdateShare);
 }
 
-/** Returns the creation time of a certificate with this validity, by undoing the backdating. */
+/** Returns the creation time of a certificate with this validity period, by undoing the backdating. */
 export function madeAtMs(beginsMs: number, endsMs: number): number {
   return beginsMs + Math.min(mostBackdateMs, ((endsMs - beginsMs) * backdateShare) / (1 + backdateShare));
 }

@@ -28,7 +28,10 @@ export function writeDurably(path: string, content: string, mode: number): void 
   replaceFileSync(path, content, mode);
 }
 
-/** Returns false without writing if the lock is held, or if `unless` returns true. */
+/**
+ * Replaces the pair and returns true. Returns false without writing if another writer holds the lock, or if `unless`
+ * returns true.
+ */
 export function replacePair(files: PairFiles, pair: Pair, unless: () => boolean = () => false): boolean {
   const lock = `${files.keyFile}.lock`;
   if (!takeLock(lock)) return false;

@@ -65,7 +65,7 @@ export class ReloadingCertificates implements grpc.experimental.CertificateProvi
   #timer: NodeJS.Timeout | undefined;
 
   /**
-   * Set `watches` to false to disable polling if the caller runs {@link refresh} after every change.
+   * `watches: false` disables polling, for a caller that runs {@link refresh} after every change.
    *
    * @throws Error if the files are unusable
    */

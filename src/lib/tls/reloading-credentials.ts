@@ -26,8 +26,8 @@ export function reloadingClientCredentials(
 }
 
 /**
- * Private members of grpc-js's credentials. `latestCaUpdate` and `latestIdentityUpdate` keep their identity until the
- * files change.
+ * Private members of grpc-js's credentials. `latestCaUpdate` and `latestIdentityUpdate` remain the same objects until
+ * the files change.
  */
 interface ProviderCredentials {
   readonly latestCaUpdate: unknown;

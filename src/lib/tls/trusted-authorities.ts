@@ -31,7 +31,7 @@ export function mergeAuthorities(present: string, { trust, drop }: TrustedAuthor
   return kept.join('');
 }
 
-/** Returns true if the file was changed. Never leaves it without a CA. */
+/** Returns true if the file was changed. An update that would remove every CA is skipped. */
 export function updateAuthorities(caFile: string, wanted: TrustedAuthorities): boolean {
   const present = readFileSync(caFile, 'utf8');
   const merged = mergeAuthorities(present, wanted);

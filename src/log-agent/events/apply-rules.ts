@@ -1,4 +1,7 @@
-/** Applies a pipeline's rules to an event, in order: drops, masks and renames fields, and discards events. Pure. */
+/**
+ * Applies a pipeline's rules to an event in the order listed. A rule drops, masks or renames fields, or discards the
+ * event. Pure.
+ */
 import { RE2JS } from 're2js';
 import type { LogRule } from '../../api/log-pipelines/types.ts';
 import type { FieldValue } from '../record.ts';

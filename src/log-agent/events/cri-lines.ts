@@ -49,7 +49,10 @@ export class TimeReader {
   #baseNs = 0n;
   lastNs = 0n;
 
-  /** Returns the time between `start` and `end` in nanoseconds, or undefined if it is not a timestamp. */
+  /**
+   * Parses the timestamp in `text` from `start` to `end`. Returns nanoseconds since 1970, or undefined if it is not a
+   * timestamp.
+   */
   read(text: string, start: number, end: number): bigint | undefined {
     let at = start + secondsLength;
     let nanoseconds = 0;

@@ -1,6 +1,7 @@
 /**
  * Joins lines into events, separately for each stream: the parts of a line that the runtime has split, and multi-line
- * messages. It tracks where unfinished events begin, so that the saved positions never pass an unsent line. No I/O.
+ * messages. It tracks where unfinished events begin, so that the saved read position never moves past an unsent line.
+ * No I/O.
  */
 import type { CriLine, StreamName } from './cri-lines.ts';
 import { decodeText } from './decode-text.ts';

@@ -33,12 +33,15 @@ export function valuesAt(fields: Fields, path: string): FieldValue[] {
   return values;
 }
 
-/** Changes every field that the path matches, including inside list items. */
+/** Applies `change` to every field that the path matches, including inside list items. */
 export function changeField(fields: Fields, path: string, change: Change): Fields {
   return changeMatching(fields, path, change, (name, rest) => name === rest);
 }
 
-/** Like {@link changeField}, and also the fields below the path that have dotted names: `a` covers `a.b`. */
+/**
+ * Like {@link changeField}, but also matches fields whose dotted names begin with the path: `a` matches a field named
+ * `a.b`.
+ */
 export function changeSubtree(fields: Fields, path: string, change: Change): Fields {
   const isWithin = (name: string, rest: string) =>
     name === rest || (name[rest.length] === '.' && name.startsWith(rest));

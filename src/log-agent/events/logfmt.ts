@@ -2,8 +2,9 @@
 import { withoutColors } from './colors.ts';
 
 /**
- * Returns undefined for a line without any `name=value`. A repeated name gets a list of values. If exactly one word has
- * no value, it becomes a field set to `true`; several such words are treated as prose and returned as `rest`.
+ * Returns undefined for a line that has no `name=value` pair, or has an empty name or an unterminated quote. A repeated
+ * name gets a list of values. If exactly one word has no value, it becomes a field set to `true`; several such words
+ * are treated as prose and returned as `rest`.
  */
 export function parseLogfmt(
   line: string,

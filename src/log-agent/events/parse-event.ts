@@ -1,6 +1,6 @@
 /**
- * Parses an event's text into fields, in the format named by its pod or pipeline. Text in another format stays text.
- * Pure.
+ * Parses an event's text into fields, in the format named by its pod or pipeline. Text that does not match the format
+ * is left unparsed. Pure.
  */
 import { RE2JS } from 're2js';
 import type { LogFormat, LogPipelineSpec } from '../../api/log-pipelines/types.ts';
@@ -11,7 +11,7 @@ import { type LineRule, stackTraces } from './stack-traces.ts';
 
 export interface Parsed {
   readonly fields: Fields;
-  /** The text that is in no field, without separators. */
+  /** The text that was not captured in any field, without separators. */
   readonly rest: string;
 }
 

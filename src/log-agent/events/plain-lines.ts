@@ -7,15 +7,15 @@ const timeAtStart = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d
 const timeField = /"(?:time|stageTimestamp)":"?([^",}]+)/;
 const nsPerMs = 1_000_000n;
 /**
- * A timestamp outside these bounds is ignored, because it is probably a duration or was misread. Loki refuses lines
- * older than a week.
+ * A timestamp further from the current time than these bounds is ignored, because it is probably a duration or was
+ * misread. Loki refuses lines older than a week.
  */
 const maxBehindMs = 6 * 24 * 3_600_000;
 const maxAheadMs = 24 * 3_600_000;
 
 /**
- * Calls `onLine` for each line in a block of complete lines; the last may lack its line feed. Lines without a timestamp
- * get `nowNs`.
+ * Calls `onLine` for each non-empty line in a block of complete lines; the last may lack its line feed. Lines without a
+ * plausible timestamp get `nowNs`.
  */
 export function forEachPlainLine(block: Buffer, offset: number, nowNs: bigint, onLine: (line: CriLine) => void): void {
   for (let start = 0; start < block.length; ) {

@@ -29,8 +29,8 @@ const traceback = /^\s*(?:\+ Exception Group )?Traceback \(most recent call last
 const pythonLink = /^(?:During handling of the above exception|The above exception was the direct cause)/;
 const pythonError = /^[A-Za-z_][\w.]*(?::|$)/;
 /**
- * The states, by what may come next: frames or the error line; an empty line; the text that chains two tracebacks; the
- * next traceback.
+ * What each state expects next: `frames` a frame or the error line, `afterError` an empty line, `link` the text that
+ * chains two tracebacks, and `linked` the next traceback.
  */
 const python = { frames: 1, afterError: 2, link: 3, linked: 4 } as const;
 
