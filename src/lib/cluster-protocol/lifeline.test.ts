@@ -50,14 +50,14 @@ async function firstToEnd(): Promise<string> {
   return await Promise.race(ends);
 }
 
-test('the lifeline of a killed process is cut before its own sockets are closed, in at least five of six kills', async () => {
+test("the lifeline of a killed process closes before the process's own socket, in at least five of six kills", async () => {
   const first: string[] = [];
   for (let kill = 0; kill < 6; kill++) first.push(await firstToEnd());
   // Allows the opposite order once, which can happen on a busy machine.
   expect(first.filter((one) => one === 'lifeline').length).toBeGreaterThanOrEqual(5);
 }, 60_000);
 
-test('reconnects when only the connection breaks', async () => {
+test('the watch reconnects after a broken connection, and reports an exit once the port is closed', async () => {
   const sockets: Socket[] = [];
   const port = await freePort();
   const server = createServer((socket) => sockets.push(socket)).listen(port, ownHost);
@@ -74,7 +74,7 @@ test('reconnects when only the connection breaks', async () => {
   expect(line.watching).toBe(false);
 });
 
-test('does not reconnect in a busy loop to a server that closes every connection', async () => {
+test('the watch does not reconnect in a busy loop to a server that closes every connection', async () => {
   let calls = 0;
   const server = createServer((socket) => {
     calls++;
@@ -94,7 +94,7 @@ test('holdLifeline fails if the port is in use', async () => {
   await expect(holdLifeline('127.0.0.1', lifeline.port)).rejects.toThrow('EADDRINUSE');
 });
 
-test('does not report an exit for a lifeline that it never reached', async () => {
+test('the watch does not report an exit for a lifeline that it never reached', async () => {
   const lifeline = await holdLifeline(ownHost, await freePort());
   const first = watch(lifeline.port);
   await new Promise((resolve) => setTimeout(resolve, 50));

@@ -73,7 +73,7 @@ test.each<[string | Uint8Array, string]>([
   ['name: x\nport: 1\n', 'it looks like YAML'],
   ['[]', 'expected a JSON object'],
   [Buffer.from('{\n"name": "Z\u00fcrich"}', 'latin1'), 'line 2 has characters that are not valid UTF-8'],
-])('rejects invalid JSON: %j', (content, message) => {
+])('rejects a file that is not a valid JSON object: %j', (content, message) => {
   expect(() => read(content)).toThrow(message);
   expect(() => read(content)).toThrow(file());
 });
@@ -93,7 +93,7 @@ test.each<[object, string]>([
   expect(() => read(JSON.stringify(config))).toThrow(`${file()}: ${message}`);
 });
 
-test('names the field of a missing file, and reports several problems at once', () => {
+test('names the field that refers to a missing file, and reports several problems at once', () => {
   const message = `caFile is ${join(folder, 'no.crt')}, which does not exist; labels is 1`;
   expect(() => read('{"name": "x", "caFile": "no.crt", "labels": 1}')).toThrow(message);
 });

@@ -71,7 +71,7 @@ describe.each<[string, (path: string) => unknown]>([
     await write();
   });
 
-  test('replaces a link instead of following it', async () => {
+  test('replaces a symbolic link instead of following it', async () => {
     fs.writeFileSync(join(dir, 'other'), 'other');
     fs.symlinkSync('other', join(dir, 'file'));
     await write();
@@ -92,13 +92,13 @@ test('removeDurablySync syncs the parent, and accepts a missing path', () => {
   expect([fs.readdirSync(dir), synced()]).toEqual([[], ['.']]);
 });
 
-test('a new CA is synced to disk with its certificate last, because the certificate marks the CA as complete', async () => {
+test("a new CA's certificate is synced after its keys, because the certificate marks the CA as complete", async () => {
   await new PkiDirectory(join(dir, 'pki')).init('test');
   const files = ['service-account.key', 'ca.key', 'ca.crt'];
   expect(synced()).toEqual(['.', ...files.flatMap((name) => [`pki/${name}.tmp`, 'pki'])]);
 });
 
-test('keys left empty by a power cut are reported with the cause, and are not replaced', async () => {
+test('empty key files are reported with a power cut as the likely cause, and the CA key is not replaced', async () => {
   for (const name of ['ca.crt', 'ca.key', 'service-account.key']) fs.writeFileSync(join(dir, name), '');
   await expect(new PkiDirectory(dir).init('test')).rejects.toThrow(/service-account\.key.* empty.*power cut.*Restore/);
   await expect(new PkiDirectory(dir).ensure('a', { commonName: 'a' } as never)).rejects.toThrow(/ca\.key are empty/);

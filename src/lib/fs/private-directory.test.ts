@@ -21,7 +21,7 @@ describe('closeFolder', () => {
     expect([mode('new'), mode('new/deep'), mode('old')]).toEqual([0o700, 0o700, 0o700]);
   });
 
-  it('restricts the target of a link, and keeps its sticky bit', () => {
+  it("restricts the target of a symbolic link, and keeps the target's sticky bit", () => {
     mkdirSync(join(dir, 'target'));
     chmodSync(join(dir, 'target'), 0o1755);
     symlinkSync(join(dir, 'target'), join(dir, 'link'));
@@ -31,7 +31,7 @@ describe('closeFolder', () => {
 });
 
 describe('closeTree', () => {
-  it('restricts the whole tree, but does not follow links', () => {
+  it('removes group and other permissions from the whole tree, but does not follow symbolic links', () => {
     mkdirSync(join(dir, 'data/log'), { recursive: true });
     mkdirSync(join(dir, 'other'));
     for (const path of ['data/log/1.sst', 'data/run.sh', 'other/file']) writeFileSync(join(dir, path), '');

@@ -124,7 +124,7 @@ const servers: readonly (readonly [string, () => Promise<number>])[] = [
   ['grpc-js', grpcJsServer],
 ];
 for (const [name, start] of servers)
-  test(`messages of every size arrive whole and in order at ${name}`, async () => {
+  test(`messages from empty to 5 MB are echoed in order (${name})`, async () => {
     const { stream, received, until, drained } = open(await start(), '/test.Test/Echo');
     const sizes = [0, 1, 300, 16_379, 16_380, 65_535, 5_000_000, 2, 70_000, 0, 3];
     for (const [position, size] of sizes.entries()) {
@@ -137,7 +137,7 @@ for (const [name, start] of servers)
     expect(received.every((message, position) => message.every((byte) => byte === position + 1))).toBe(true);
   });
 
-test('reports backpressure after a large write, and then drains', async () => {
+test('is not writable after a large write, and drains afterwards', async () => {
   const { stream, until, drained } = open(await leanServer(), '/test.Test/Echo');
   for (let round = 0; round < 5; round++) {
     for (let count = 0; count < 100; count++) stream.write(Buffer.alloc(20_000, count));
@@ -173,7 +173,7 @@ test('a message that is flushed just before close still arrives', async () => {
   await expect.poll(() => seen).toEqual(['first', 'last']);
 });
 
-test('an idle connection stays open', async () => {
+test('a connection stays open while idle for longer than the keepalive timeout', async () => {
   const { stream, until, ended } = open(await leanServer(), '/test.Test/Echo');
   await setTimeout(4_500);
   stream.write(Buffer.from('still here'));
@@ -181,7 +181,7 @@ test('an idle connection stays open', async () => {
   expect(await Promise.race([until(1), ended])).toBeUndefined();
 });
 
-test('fails when the connection is refused, breaks, or returns garbage', async () => {
+test('fails with UNAVAILABLE when the connection is refused, is closed, or delivers garbage', async () => {
   const raw = (talk: (socket: Socket) => void): Promise<number> =>
     new Promise((resolve) => {
       const server = createServer((socket) => {
@@ -201,7 +201,7 @@ test('fails when the connection is refused, breaks, or returns garbage', async (
   });
 });
 
-test('closes the connection to a silent server', async () => {
+test('fails when the server sends no data', async () => {
   const server = createServer((socket) => {
     socket.on('error', () => undefined);
     socket.resume();

@@ -150,7 +150,7 @@ const conversation = fc
     return all;
   });
 
-test('any sequence of frames gets well-formed responses however it is split, and all accounted memory is released', {
+test('generated frame sequences get the same well-formed responses whole or in chunks, and all accounted memory is released', {
   timeout: 60_000 + 10 * numRuns,
 }, () => {
   const outcomes = new Set<string>();
@@ -191,7 +191,7 @@ test('rejects a call that arrives during a drain, and completes running calls', 
   expect(sent().filter(({ type }) => type === frameType.reset)).toMatchObject([{ id: 3, payload: uint32(7) }]);
 });
 
-test('the bodies of plain HTTP requests count towards the memory limit shared by all connections', () => {
+test('the body of a plain HTTP request counts towards the shared memory limit, and is released when it exceeds that limit', () => {
   const { connection, state } = connect();
   connection.receive(frame(frameType.headers, flag.endHeaders, 1, head('/http')));
   connection.receive(frame(frameType.data, 0, 1, Buffer.alloc(600)));

@@ -67,7 +67,7 @@ test('response headers and OK trailers become table references after their first
   expect([head.length, trailers.length]).toEqual([2, 1]);
 });
 
-test('a client without a dynamic table gets literal headers', () => {
+test('headers and trailers can still be decoded after the dynamic table is disabled', () => {
   const client = decoder();
   const headers = new ResponseHeaders();
   client.decode(headers.head());

@@ -110,7 +110,7 @@ describe('with a grpc-js client', () => {
     await expect(other).rejects.toMatchObject({ details: 'unknown service other.Service' });
   });
 
-  test('refuses an oversized message and keeps the connection', async () => {
+  test('refuses an oversized message, and still serves the next call', async () => {
     await expect(unary('Echo', Buffer.alloc(maxMessageBytes + 1))).rejects.toMatchObject({
       code: grpc.status.RESOURCE_EXHAUSTED,
       details: `grpc: received message larger than max (${maxMessageBytes + 1} vs. ${maxMessageBytes})`,
@@ -143,7 +143,7 @@ describe('with a grpc-js client', () => {
     if (!signal.aborted) await once(signal, 'abort');
   });
 
-  test('streams in both directions, with messages of every size', async () => {
+  test('streams in both directions, with messages from empty to 1 MB', async () => {
     const stream = client.makeBidiStreamRequest('/test.Test/EchoStream', bytes, bytes);
     const sizes = [0, 1, 16_379, 16_380, 70_000, 1_000_000, 3];
     const received: number[] = [];
@@ -369,7 +369,7 @@ describe('bad input', () => {
     expect(String(Buffer.concat(await stream.toArray()))).toContain('this port speaks gRPC');
   });
 
-  test('accepts gzip messages, and refuses oversized ones and other encodings', async () => {
+  test('accepts a gzip message, and refuses other encodings and a message that is too large after decompression', async () => {
     const ask = async (body: Buffer, encoding: string) => {
       const stream = open().request({
         ':method': 'POST',
@@ -394,7 +394,7 @@ describe('bad input', () => {
   });
 });
 
-test('serves a client without a header table', async () => {
+test('serves a client that sets the header table size to 0', async () => {
   const session = open({ headerTableSize: 0 });
   for (const text of ['one', 'two']) {
     const stream = request(session, '/test.Test/Echo', { last: true, body: text });
@@ -405,7 +405,7 @@ test('serves a client without a header table', async () => {
   }
 });
 
-test('stop lets running calls finish and refuses new ones', async () => {
+test('stop lets a running call finish, and later calls fail', async () => {
   const started = Promise.withResolvers<Call>();
   methods.set('/test.Test/Never', { kind: 'unary', handle: (_request, call) => started.resolve(call) });
   const running = unary('Never', Buffer.from('x'));
@@ -488,7 +488,7 @@ async function settle(): Promise<void> {
 }
 
 test.runIf(process.platform === 'linux')(
-  'several sockets listen on one port, and a second server cannot bind it',
+  'a server with several acceptors serves concurrent clients, and no other server can bind its port until it stops',
   async () => {
     const options = { methods: new Map<string, Method>(), acceptors: 4, onFailure: () => undefined };
     const port = await freePort();

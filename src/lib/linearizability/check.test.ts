@@ -124,7 +124,7 @@ function simulate(prng: Prng, count: number): Operation[] {
   return operations;
 }
 
-test('accepts every history of a correct register, even with unknown outcomes', () => {
+test('accepts 100 generated histories of a correct register, which include unknown outcomes', () => {
   for (let seed = 1; seed <= 100; seed++) {
     expect(checkLinearizability(simulate(new Prng(seed), 120)).result, `seed ${seed}`).toBe('ok');
   }

@@ -47,7 +47,7 @@ test('process metrics report memory, CPU time and start time', () => {
   expect(value('process_start_time_seconds')).toBeLessThanOrEqual(Date.now() / 1000);
 });
 
-test('health metrics report the latest result and count all results', () => {
+test('the health gauge shows the latest result, and the counter keeps an earlier failure', () => {
   const health = new HealthMetrics();
   health.text([{ name: 'raft', type: 'readyz', ok: false }]);
   const lines = health.text([{ name: 'raft', type: 'readyz', ok: true }]).split('\n');

@@ -13,7 +13,7 @@ async function listen(port: number) {
   return server;
 }
 
-it('accepts many waiting connections in one turn of the event loop', async () => {
+it('on Linux, accepts more than four waiting connections in one turn of the event loop', async () => {
   const port = await freePort();
   let accepted = 0;
   (await listen(port)).on('connection', () => accepted++);

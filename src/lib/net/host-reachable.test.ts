@@ -13,7 +13,7 @@ it('a host counts as reachable whether it accepts or refuses the connection', as
   expect(await hostAnswers(ownHost, port, 5_000)).toBe(true);
 });
 
-it('sees the connection succeed even if the process was busy past the timeout', async () => {
+it('reports a reachable host even if this process was busy past the timeout', async () => {
   const server = createServer((socket) => socket.on('error', () => undefined));
   const port = await new Promise<number>((resolve) =>
     server.listen(0, '127.0.0.1', () => resolve((server.address() as { port: number }).port)),

@@ -119,7 +119,7 @@ describe('proxies', () => {
     ['https://port.example', 'http://p:1'],
     ['https://port.example:8443', undefined],
     ['https://[2001:db8::5]', undefined],
-  ])('%s goes through %s', (target, expected) => {
+  ])('the proxy for %s is %s', (target, expected) => {
     const exceptions = 'internal.example, .below.example,10.1.0.0/16,192.0.2.1,port.example:8443,2001:db8::/32';
     const env = { HTTPS_PROXY: 'p:1', NO_PROXY: exceptions };
     expect(proxyOf(new URL(target), env)?.origin).toBe(expected);
@@ -175,7 +175,7 @@ describe('limits', () => {
   });
 });
 
-test('uses a custom lookup, and refuses forbidden addresses under any name', async () => {
+test('uses a custom lookup, and refuses a forbidden address whether it is given by name or directly', async () => {
   const asked: string[] = [];
   const lookup: LookupFunction = (name, { all }, callback) => {
     asked.push(name);
@@ -198,7 +198,7 @@ test('paths are cleaned as Go cleans them', () => {
   expect(paths.map(cleanPath)).toEqual(['/', '/', '/y', '/a/b/c', '/a']);
 });
 
-test('headers carry UTF-8', () => {
+test('header text round-trips as UTF-8, and invalid bytes become U+FFFD', () => {
   expect(readHeaderText(writeHeaderText('müller 张三'))).toBe('müller 张三');
   expect([writeHeaderText('jane'), readHeaderText('m\u00fcller')]).toEqual(['jane', 'm\ufffdller']);
 });

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 
-test('a loaded module can be imported again after its file is deleted, but an unloaded one cannot', () => {
+test('a loaded module can be imported again after its file is deleted, but a module that never existed fails with ENOENT', () => {
   const folder = mkdtempSync(join(tmpdir(), 'trimast-find-'));
   const quoted = JSON.stringify;
   const files = {

@@ -27,7 +27,7 @@ test('TRIMAST_RUNTIME_PROFILE=none disables the flags and the allocator settings
   expect(settingsOf([launcher, 'master'], { TRIMAST_RUNTIME_PROFILE: 'none' })).toEqual([null]);
 });
 
-test('flags inherited from an earlier release are replaced, and other options stay', () => {
+test('flags inherited from an earlier release are replaced, and other Node.js options are kept', () => {
   const inherited = ['--no-parallel-scavenge', '--heap-growing-percent=40', '--expose-gc', '--v8-pool-size=1'];
   const settings = settingsOf([process.execPath, ...inherited, '--max-old-space-size=512', main, 'master']);
   expect(settings).toEqual(['2', '--max-old-space-size=512', ...runtimeFlags('master')]);

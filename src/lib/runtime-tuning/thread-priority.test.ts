@@ -4,7 +4,7 @@ import { getPriority } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { expect, test } from 'vitest';
 
-test('raises the priority of the calling thread only', async () => {
+test("raises the priority of the calling thread if permitted, and leaves the main thread's priority unchanged", async () => {
   const source = `
     const { parentPort } = require('node:worker_threads');
     const { readlinkSync } = require('node:fs');

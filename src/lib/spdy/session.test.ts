@@ -73,7 +73,7 @@ describe('header blocks', () => {
 });
 
 describe('frames', () => {
-  test('every control frame type is decoded when it arrives byte by byte', () => {
+  test('control frames are decoded when they arrive byte by byte', () => {
     const writer = new FrameWriter();
     const bytes = Buffer.concat([
       writer.synStream(1, { StreamType: 'stdin' }),
@@ -222,7 +222,7 @@ describe('session', () => {
     expect(receivedBytes).toBe(5000);
   });
 
-  test('a protocol violation closes the session and all its streams', async () => {
+  test('a protocol violation closes the session, its open stream and its connection', async () => {
     const { client, server, accepted, sockets } = sessions();
     const stream = client.openStream({});
     stream.on('error', () => undefined);

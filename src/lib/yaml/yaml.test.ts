@@ -30,7 +30,7 @@ test.each([
   ['0x', '0x'],
   ['10.0.0.1', '10.0.0.1'],
   ['-', null],
-])('%s is read as kubectl reads it', (text, value) => {
+])('the plain scalar %s is read as kubectl reads it', (text, value) => {
   if (text === '-') expect(readYaml('a:\n- ')).toEqual({ a: [null] });
   else expect(readYaml(`a: ${text}`)).toEqual({ a: value });
 });

@@ -91,16 +91,19 @@ describe('EventJoiner', () => {
     }
   });
 
-  it.each(['x', 'ä'])('splits an endless line of %s into events within the size limit, without loss', (letter) => {
-    const piece = letter.repeat((16 * 1024) / Buffer.byteLength(letter));
-    const events: string[] = [];
-    const joiner = new EventJoiner(undefined, ({ text }) => events.push(text));
-    for (const line of linesOf(`${time} stdout P ${piece}\n`.repeat(40))) joiner.push('f', line);
-    joiner.flush(true);
-    expect(events.join('')).toHaveLength(40 * piece.length);
-    // 256 KiB is Loki's default `max_line_size`.
-    expect(Math.max(...events.map((text) => Buffer.byteLength(text)))).toBeLessThanOrEqual(256 * 1024);
-  });
+  it.each(['x', 'ä'])(
+    'splits a 640 KiB unterminated line of %s into events within the size limit, without loss',
+    (letter) => {
+      const piece = letter.repeat((16 * 1024) / Buffer.byteLength(letter));
+      const events: string[] = [];
+      const joiner = new EventJoiner(undefined, ({ text }) => events.push(text));
+      for (const line of linesOf(`${time} stdout P ${piece}\n`.repeat(40))) joiner.push('f', line);
+      joiner.flush(true);
+      expect(events.join('')).toHaveLength(40 * piece.length);
+      // 256 KiB is Loki's default `max_line_size`.
+      expect(Math.max(...events.map((text) => Buffer.byteLength(text)))).toBeLessThanOrEqual(256 * 1024);
+    },
+  );
 
   it('loses no text when the last part of a line takes the event over the size limit', () => {
     const piece = 'x'.repeat(16 * 1024);
@@ -113,7 +116,7 @@ describe('EventJoiner', () => {
     }
   });
 
-  it('neither loses nor adds text in any format', () => {
+  it('neither loses nor adds text in the text, java, python, go and nodejs formats', () => {
     const part = fc.constantFrom(
       ...[
         '',
@@ -244,7 +247,7 @@ describe('rules', () => {
     expect(sent({}, ['GET /healthz'], { rules: [{ discard: { pattern: '/healthz' } }] })).toEqual([]);
   });
 
-  it('leave nothing of a dropped field, and change no other', () => {
+  it('remove a dropped field, and leave unrelated fields unchanged', () => {
     const fields = fc.dictionary(fc.constantFrom('a', 'b', 'a.b', '__proto__', 'constructor'), fc.jsonValue());
     fc.assert(
       fc.property(fields, fc.constantFrom('a', 'b', 'a.b', '__proto__'), (value, path) => {
@@ -301,7 +304,7 @@ describe('content', () => {
     expect(record!.fields).toEqual({ port: '80' });
   });
 
-  it('a repeated JSON key keeps all its values, and a number keeps all its digits', () => {
+  it('a repeated JSON key keeps all its values, and a number that a double cannot hold is kept as a string', () => {
     const line = '{"msg":"a", "o":{"k" :1,"k":[2]},"msg":"b\\":","pi":3.14159265358979323846,"huge":1e400,"f":0.1}';
     expect(sent({ format: 'json' }, [line])[0]!.fields).toEqual({
       ...{ msg: ['a', 'b":'], o: { k: [1, [2]] } },
@@ -309,7 +312,7 @@ describe('content', () => {
     });
   });
 
-  it('the exact JSON parser agrees with JSON.parse on ordinary values', () => {
+  it('a line with a repeated key, which needs the exact JSON parser, yields the same other values as JSON.parse', () => {
     const isOrdinary = (value: unknown) => !/\d{16}/.test(JSON.stringify(value));
     fc.assert(
       fc.property(fc.jsonValue().filter(isOrdinary), (value) => {
