@@ -26,7 +26,9 @@ export function checkPipeline(object: KubernetesObject): FieldError[] {
   for (const [index, file] of nodeFiles.entries())
     if (!file.startsWith('/')) errors.push(fieldInvalid(`spec.nodeFiles[${index}]`, file, 'must be an absolute path'));
     else if (isPattern(dirname(file)))
-      errors.push(fieldInvalid(`spec.nodeFiles[${index}]`, file, 'may have * and ? only in the file name'));
+      errors.push(
+        fieldInvalid(`spec.nodeFiles[${index}]`, file, 'may contain the wildcards * and ? only in the file name'),
+      );
   const found = outputProblems(output);
   if (!found) return [...errors, fieldNotSupported(`${where}.type`, output.type, outputTypes, 'listed')];
   const ofFields = found.fields.map(({ field, found: value, wanted }) =>

@@ -81,7 +81,7 @@ function checkValue(
       const path = resolve(options.folder, found);
       const problem = value.exists && accessProblem(path);
       const message = `${where} is ${path}, ${problem}`;
-      if (problem) problems.push({ field: where, found, wanted: 'a file that can be read', message });
+      if (problem) problems.push({ field: where, found, wanted: 'a readable file', message });
       return path;
     }
     case 'list':
@@ -127,8 +127,8 @@ function checkObject(
   }
   for (const name of strangers) {
     const meant = Object.keys(fields).find((one) => found[one] === undefined && isLike(name, one));
-    const hint = meant === undefined ? 'it may belong to a newer version' : `is ${meant} meant?`;
-    options.onUnknown(`${options.file}: there is no field ${at(name)} in this version, it does nothing: ${hint}`);
+    const hint = meant === undefined ? 'it may belong to a newer version' : `did you mean ${meant}?`;
+    options.onUnknown(`${options.file}: there is no field ${at(name)} in this version, so it has no effect (${hint})`);
   }
   return checked;
 }

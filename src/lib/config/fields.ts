@@ -51,14 +51,14 @@ export function describeValue(value: Value): string {
       return 'a path';
     case 'number':
       return value.max === largest
-        ? `a whole number from ${value.min} on`
+        ? `a whole number of at least ${value.min}`
         : `a whole number from ${value.min} to ${value.max}`;
     case 'boolean':
       return 'true or false';
     case 'list':
       return `a list [...]: ${describeValue(value.of)} each`;
     case 'map':
-      return `an object {...} with ${describeValue(value.of)} under each name`;
+      return `an object in which each value is ${describeValue(value.of)}`;
     case 'object':
       return 'an object {...}';
   }

@@ -86,13 +86,15 @@ function firstWrong(text: string): number {
 function cause(text: string, at: number): string {
   const character = text[at];
   if (text.trim() === '') return 'the file is empty or has only comments';
-  if (character === undefined) return 'the file ends too early: a bracket is not closed';
-  if (/[\u2018-\u201f\u00ab\u00bb]/.test(character)) return `typographic quotation marks (${character}): use "`;
+  if (character === undefined) return 'the file ends too early: a closing bracket or brace is missing';
+  if (/[\u2018-\u201f\u00ab\u00bb]/.test(character))
+    return `typographic quotation marks (${character}) are not allowed: use straight double quotes (")`;
   if (character === "'") return 'strings must be in double quotes (")';
-  if (/^\s*[\w.-]+\s*:/.test(text)) return 'this is not JSON, which begins with { (it looks like YAML)';
+  if (/^\s*[\w.-]+\s*:/.test(text)) return 'the file looks like YAML, but must be JSON, beginning with {';
   const rest = text.slice(at);
-  if (/^"[^"\n]*(?:\n|$)/.test(rest)) return 'a string has no closing "';
-  if (/^"(?:[^"\\\n]|\\.)*\\[^"\\/bfnrtu]/.test(rest)) return 'a string has a single \\: write \\\\';
+  if (/^"[^"\n]*(?:\n|$)/.test(rest)) return 'a string has no closing quote (")';
+  if (/^"(?:[^"\\\n]|\\.)*\\[^"\\/bfnrtu]/.test(rest))
+    return 'a string has an unescaped backslash: write \\\\ instead of \\';
   if (/^["{[]/.test(rest)) return `${character} is not expected here: check for a missing comma or colon before it`;
   const word = /^[\w$.+-]+/.exec(rest)?.[0];
   if (word)

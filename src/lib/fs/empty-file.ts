@@ -13,8 +13,8 @@ export function refuseEmptyFiles(files: readonly (string | undefined)[]): void {
   const empty = [...new Set(files)].filter((file) => file !== undefined && isEmptyFile(file));
   if (empty.length === 0) return;
   throw new Error(
-    `${empty.join(', ')} ${empty.length === 1 ? 'is' : 'are'} empty, as after a power cut soon after setup. ` +
-      'Restore from a copy: other masters and the file from "trimast backup keys" have the shared keys. ' +
+    `${empty.join(', ')} ${empty.length === 1 ? 'is' : 'are'} empty, possibly because of a power cut soon after setup. ` +
+      'Restore from a backup. Keys that all masters share can also be copied from another master or from the file written by "trimast backup keys". ' +
       'Without a copy, reset this host and join it again, or create the cluster again if it has no other master',
   );
 }

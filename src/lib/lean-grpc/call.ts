@@ -241,7 +241,8 @@ export class Call extends ServerStream {
   start(): void {
     const request = this.#request;
     this.#request = undefined;
-    if (request === undefined) this.fail(grpcStatus.internal, 'the call has no request message');
+    if (request === undefined)
+      this.fail(grpcStatus.internal, 'the client ended the call without sending a request message');
     else this.#run(() => (this.#method.handle as UnaryHandler)(request, this));
   }
 

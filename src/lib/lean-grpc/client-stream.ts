@@ -125,7 +125,7 @@ export class ClientStream {
     const { tls, address, path } = this.#options;
     const problem = tls && this.#socket instanceof TLSSocket ? serverProblem(this.#socket, tls.ca) : undefined;
     if (problem !== undefined) {
-      this.#end(grpcStatus.unavailable, `the server is not accepted: ${problem}`);
+      this.#end(grpcStatus.unavailable, `the server's certificate was rejected: ${problem}`);
       return;
     }
     const session = connectHttp2(tls ? 'https://peer' : 'http://peer', {
@@ -135,7 +135,10 @@ export class ClientStream {
     const onError = (error: Error) => this.#end(grpcStatus.unavailable, error.message, error);
     session.on('error', onError);
     session.on('goaway', (_code, _lastStream, reason?: Buffer) =>
-      this.#end(grpcStatus.unavailable, `the server sent GOAWAY: ${reason?.toString('latin1') || 'no reason'}`),
+      this.#end(
+        grpcStatus.unavailable,
+        `the server closed the connection with GOAWAY: ${reason?.toString('latin1') || 'no reason given'}`,
+      ),
     );
     const head = { ':method': 'POST', ':path': path, ':authority': address };
     const call = session.request({ ...head, 'content-type': 'application/grpc', te: 'trailers' });
@@ -143,8 +146,10 @@ export class ClientStream {
     call.on('trailers', (headers) => this.#onHeaders(headers));
     call.on('data', (chunk: Buffer) => this.#onData(chunk));
     call.on('error', onError);
-    call.on('end', () => this.#end(grpcStatus.unavailable, 'the other side ended the call without a status'));
-    call.on('close', () => this.#end(grpcStatus.unavailable, 'the other side closed the connection'));
+    call.on('end', () => this.#end(grpcStatus.unavailable, 'the server ended the call without a gRPC status'));
+    call.on('close', () =>
+      this.#end(grpcStatus.unavailable, "the call's HTTP/2 stream was closed without a gRPC status"),
+    );
     [this.#session, this.#call] = [session, call];
     this.#watchLiveness(session);
     this.flush();
@@ -156,7 +161,8 @@ export class ClientStream {
       // First delivers the messages that arrived before the status and are still in the stream's buffer.
       while (this.#call!.readableLength > 0 && !this.#ended) this.#call!.read();
       this.#end(Number(status) as GrpcStatus, decodeMessage(String(message)));
-    } else if (Number(httpStatus) !== 200) this.#end(grpcStatus.unavailable, `HTTP status ${httpStatus}`);
+    } else if (Number(httpStatus) !== 200)
+      this.#end(grpcStatus.unavailable, `the server responded with HTTP status ${httpStatus}`);
   }
 
   #onData(chunk: Buffer): void {
@@ -164,7 +170,7 @@ export class ClientStream {
     while (bytes.length >= messagePrefixBytes && !this.#ended) {
       const end = messagePrefixBytes + bytes.readUInt32BE(1);
       if (bytes[0] !== 0 || end > maxResponseBytes) {
-        this.#end(grpcStatus.internal, 'a response is compressed or exceeds the size limit');
+        this.#end(grpcStatus.internal, 'the server sent a response that is compressed or too large');
         return;
       }
       if (bytes.length < end) break;
@@ -185,7 +191,8 @@ export class ClientStream {
     this.#keepalive = setInterval(() => {
       const isSilent = this.#socket.bytesRead === lastBytesRead;
       lastBytesRead = this.#socket.bytesRead;
-      if (isSilent && wasSilent) this.#end(grpcStatus.unavailable, `no data received for ${2 * keepaliveMs} ms`);
+      if (isSilent && wasSilent)
+        this.#end(grpcStatus.unavailable, `no data received from the server for ${2 * keepaliveMs} ms`);
       else if (isSilent && !isPingPending && !session.destroyed) {
         isPingPending = true;
         session.ping(() => {

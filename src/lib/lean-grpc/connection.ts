@@ -132,7 +132,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     if (!this.#greeted) {
       const length = Math.min(buffer.length, preface.length);
       if (preface.compare(buffer, 0, length, 0, length) !== 0) {
-        this.#goAway(errorCode.protocol, 'this port speaks gRPC over HTTP/2');
+        this.#goAway(errorCode.protocol, 'this port accepts only gRPC over HTTP/2');
         return;
       }
       if (length < preface.length) {
@@ -303,7 +303,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
 
   #frame(type: number, flags: number, stream: number, buffer: Buffer, start: number, end: number): void {
     if (this.#headerBlock && (type !== frameType.continuation || stream !== this.#headerBlock.stream)) {
-      this.#goAway(errorCode.protocol, 'another frame arrived before the end of a header block');
+      this.#goAway(errorCode.protocol, 'a header block was interrupted by a frame other than its CONTINUATION');
       return;
     }
     const violation = frameViolation(type, flags, stream, end - start);
@@ -464,7 +464,8 @@ export class ServerConnection implements CallTransport, HttpTransport {
   #trailers(id: number, isValid: boolean): void {
     const stream = this.#streams.get(id);
     if (!stream) {
-      if (!this.#ids.mayBeResetHere(id)) this.#goAway(errorCode.streamClosed, `HEADERS on the closed stream ${id}`);
+      if (!this.#ids.mayBeResetHere(id))
+        this.#goAway(errorCode.streamClosed, `a HEADERS frame arrived on closed stream ${id}`);
     } else if (stream.remoteEnded) this.resetStream(stream, errorCode.streamClosed);
     else if (isValid) this.#requestEnded(stream);
     else this.resetStream(stream, errorCode.protocol);
@@ -477,7 +478,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     this.#streams.set(id, call);
     if (this.#owner.refusal !== undefined) call.fail(grpcStatus.permissionDenied, this.#owner.refusal);
     else if (head.method !== 'POST')
-      call.fail(grpcStatus.internal, `gRPC calls are POST requests, not "${head.method}"`);
+      call.fail(grpcStatus.internal, `a gRPC call must use the HTTP method POST, not "${head.method}"`);
     else if (!method) {
       const service = head.path.split('/')[1] ?? '';
       const what = this.#owner.hasService(service)
@@ -534,7 +535,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     if (stream === 0) {
       this.#window += increment;
       if (increment === 0 || this.#window > maxWindowBytes)
-        this.#goAway(code, 'a WINDOW_UPDATE is zero or makes the connection window too large');
+        this.#goAway(code, 'a WINDOW_UPDATE frame has an increment of 0 or makes the connection window too large');
       else this.#pumpAll();
       return;
     }
@@ -667,7 +668,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
    */
   #admitControlFrame(): boolean {
     if (++this.#controlFrames <= maxControlFrames) return true;
-    this.#goAway(errorCode.calm, 'too many pings or SETTINGS frames');
+    this.#goAway(errorCode.calm, 'the client sent too many PING or SETTINGS frames');
     return false;
   }
 

@@ -21,7 +21,7 @@ export function frameViolation(type: number, flags: number, stream: number, leng
     case frameType.settings:
       return check('SETTINGS', stream === 0, flags & flag.ack ? length === 0 : length % settingBytes === 0);
     case frameType.pushPromise:
-      return [errorCode.protocol, 'a client must not push'];
+      return [errorCode.protocol, 'a client must not send PUSH_PROMISE frames'];
     case frameType.ping:
       return check('PING', stream === 0, length === 8);
     case frameType.goAway:
@@ -34,15 +34,16 @@ export function frameViolation(type: number, flags: number, stream: number, leng
 }
 
 export function settingViolation(id: number, value: number): Violation | undefined {
-  if (id === setting.enablePush && value > 1) return [errorCode.protocol, `SETTINGS_ENABLE_PUSH is ${value}`];
+  if (id === setting.enablePush && value > 1)
+    return [errorCode.protocol, `SETTINGS_ENABLE_PUSH is ${value}, but must be 0 or 1`];
   if (id === setting.initialWindowSize && value > maxWindowBytes)
-    return [errorCode.flowControl, `SETTINGS_INITIAL_WINDOW_SIZE is ${value}`];
+    return [errorCode.flowControl, `SETTINGS_INITIAL_WINDOW_SIZE is ${value}, but must be at most 2^31 - 1`];
   if (id === setting.maxFrameSize && (value < maxFrameBytes || value > largestFrameBytes))
-    return [errorCode.protocol, `SETTINGS_MAX_FRAME_SIZE is ${value}`];
+    return [errorCode.protocol, `SETTINGS_MAX_FRAME_SIZE is ${value}, but must be from 2^14 to 2^24 - 1`];
   return undefined;
 }
 
 function check(name: string, isRightStream: boolean, isRightLength: boolean): Violation | undefined {
-  if (!isRightStream) return [errorCode.protocol, `${name} is not allowed on this stream`];
-  return isRightLength ? undefined : [errorCode.frameSize, `${name} has the wrong length`];
+  if (!isRightStream) return [errorCode.protocol, `a ${name} frame has a stream ID that is not allowed for its type`];
+  return isRightLength ? undefined : [errorCode.frameSize, `a ${name} frame has an invalid length`];
 }

@@ -67,7 +67,8 @@ export class HpackDecoder<T> {
         header = this.#literal(block, 6);
         this.#insert(header);
       } else if (first & 0x20) {
-        if (headers.length > 0) throw new HpackError('HPACK: a table size update follows a header');
+        if (headers.length > 0)
+          throw new HpackError('HPACK: a dynamic table size update must come before the first header of a block');
         this.#resize(this.#integer(block, 5));
         continue;
       } else header = this.#literal(block, 4);
@@ -86,7 +87,7 @@ export class HpackDecoder<T> {
 
   #entry(index: number): Header {
     const entry = index <= staticTable.length ? staticTable[index - 1] : this.#dynamic[index - staticTable.length - 1];
-    if (!entry) throw new HpackError(`HPACK: no header has index ${index}`);
+    if (!entry) throw new HpackError(`HPACK: index ${index} is not in the header table`);
     return entry;
   }
 

@@ -35,7 +35,9 @@ export class BodyTooLarge extends Error {
   override readonly name = 'BodyTooLarge';
 
   constructor() {
-    super(`the body is larger than ${maxHttpBodyBytes} bytes, or too much request data is in flight`);
+    super(
+      `the request body is larger than ${maxHttpBodyBytes} bytes, or the server is already buffering too much request data`,
+    );
   }
 }
 

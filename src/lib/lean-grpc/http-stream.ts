@@ -92,7 +92,7 @@ export class HttpStream extends ServerStream implements HttpExchange {
   close(cancelled: boolean): void {
     this.ended = true;
     this.#release();
-    this.#body.reject(new Error('the client is gone'));
+    this.#body.reject(new Error('the stream was closed before the whole request body arrived'));
     if (cancelled) this.onCancel?.();
   }
 }

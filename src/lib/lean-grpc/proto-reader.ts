@@ -146,7 +146,7 @@ export class ProtoReader {
   }
 
   #byte(): number {
-    if (this.#position >= this.#end) malformed('it ends in the middle of a number');
+    if (this.#position >= this.#end) malformed('the data ends in the middle of a varint');
     return this.#bytes[this.#position++]!;
   }
 }
@@ -156,5 +156,5 @@ function asBuffer(bytes: Uint8Array): Buffer {
 }
 
 function malformed(what: string): never {
-  throw new GrpcError(grpcStatus.internal, `the data is not the expected protobuf message: ${what}`);
+  throw new GrpcError(grpcStatus.internal, `cannot decode the protobuf message: ${what}`);
 }

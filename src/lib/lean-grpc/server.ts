@@ -328,7 +328,12 @@ export class LeanServer {
 
 /** Responds with 415, so that a non-gRPC client does not mistake a 200 for success (gRPC's PROTOCOL-HTTP2). */
 function refuseHttp(exchange: HttpExchange): void {
-  respond(exchange, 415, 'text/plain', 'this port speaks gRPC: calls have the content type application/grpc\n');
+  respond(
+    exchange,
+    415,
+    'text/plain',
+    'this port accepts only gRPC requests, with the content type application/grpc\n',
+  );
 }
 
 function pemsOf(tls: NonNullable<LeanServerOptions['tls']>): TlsPems {

@@ -16,7 +16,7 @@ export class HealthMetrics {
   });
   readonly #counts = this.#registry.counter({
     name: 'kubernetes_healthchecks_total',
-    help: 'Results of a check, counted once per scrape.',
+    help: 'Health check results, counted once per scrape.',
     labels: ['name', 'type', 'status'],
   });
 

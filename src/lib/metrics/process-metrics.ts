@@ -14,15 +14,19 @@ export function addProcessMetrics(registry: MetricsRegistry): void {
     return (user + system) / 1e6;
   });
   gauge('process_resident_memory_bytes', 'Resident memory.', () => process.memoryUsage.rss());
-  gauge('process_start_time_seconds', 'Start of the process, in seconds since 1970.', () => startedSeconds);
+  gauge('process_start_time_seconds', 'Start time of the process, in seconds since 1970.', () => startedSeconds);
   gauge('process_open_fds', 'Open file descriptors.', openFiles);
   gauge('nodejs_heap_size_used_bytes', 'JavaScript heap in use.', () => process.memoryUsage().heapUsed);
   gauge('nodejs_heap_size_total_bytes', 'JavaScript heap reserved.', () => process.memoryUsage().heapTotal);
-  gauge('nodejs_external_memory_bytes', 'Memory outside the heap.', () => process.memoryUsage().external);
-  counter('nodejs_eventloop_active_seconds_total', 'Time in which the event loop had work, in seconds.', () => {
+  gauge(
+    'nodejs_external_memory_bytes',
+    'Memory of buffers and other native objects outside the JavaScript heap.',
+    () => process.memoryUsage().external,
+  );
+  counter('nodejs_eventloop_active_seconds_total', 'Time that the event loop spent busy, in seconds.', () => {
     return performance.eventLoopUtilization().active / 1000;
   });
-  counter('nodejs_eventloop_idle_seconds_total', 'Time in which the event loop was idle, in seconds.', () => {
+  counter('nodejs_eventloop_idle_seconds_total', 'Time that the event loop spent idle, in seconds.', () => {
     return performance.eventLoopUtilization().idle / 1000;
   });
 }

@@ -51,7 +51,7 @@ export class MsgpackFrames {
   }
 
   #tooLarge(): MsgpackError {
-    return new MsgpackError(`a message is larger than ${this.#maxBytes} bytes`);
+    return new MsgpackError(`a MessagePack message is larger than the limit of ${this.#maxBytes} bytes`);
   }
 
   #append(piece: Buffer): void {
@@ -80,7 +80,8 @@ export class MsgpackFrames {
       const inside = children(type, length);
       this.#missing += inside - 1;
       this.#values += inside;
-      if (this.#values > maxValues) throw new MsgpackError(`a message has more than ${maxValues} values`);
+      if (this.#values > maxValues)
+        throw new MsgpackError(`a MessagePack message contains more than ${maxValues} values`);
     }
     return this.#at <= this.#length;
   }

@@ -70,7 +70,7 @@ export class MsgpackReader {
    * @throws MsgpackError
    */
   read(depth = 0): MsgpackValue {
-    if (depth > maxDepth) throw new MsgpackError(`more than ${maxDepth} levels of nesting`);
+    if (depth > maxDepth) throw new MsgpackError(`a MessagePack value has more than ${maxDepth} levels of nesting`);
     if (depth === 0) this.#memoryBytes = 0;
     this.#charge(memoryBytes.value);
     const type = this.#unsigned(1);
@@ -129,7 +129,7 @@ export class MsgpackReader {
       case 0xdf:
         return this.#map(this.#unsigned(type === 0xde ? 2 : 4), depth);
       default:
-        throw new MsgpackError('a value has an unknown type byte');
+        throw new MsgpackError('a MessagePack value has an unknown type byte');
     }
   }
 
@@ -145,7 +145,9 @@ export class MsgpackReader {
   #charge(bytes: number): void {
     this.#memoryBytes += bytes;
     if (this.#memoryBytes > maxMemoryBytes)
-      throw new MsgpackError(`a value would take more than ${maxMemoryBytes} bytes of memory: send smaller chunks`);
+      throw new MsgpackError(
+        `a decoded MessagePack value would take more than ${maxMemoryBytes} bytes of memory: send smaller chunks`,
+      );
   }
 
   #array(size: number, depth: number): MsgpackValue[] {
@@ -176,7 +178,7 @@ export class MsgpackReader {
 
   #take(size: number): Buffer {
     const end = this.#at + size;
-    if (end > this.#bytes.length) throw new MsgpackError('the data ends in the middle of a value');
+    if (end > this.#bytes.length) throw new MsgpackError('the MessagePack data ends in the middle of a value');
     const taken = this.#bytes.subarray(this.#at, end);
     this.#at = end;
     return taken;

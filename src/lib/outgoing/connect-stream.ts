@@ -26,7 +26,9 @@ export interface StreamOptions extends Reach {
 export async function connectStream(options: StreamOptions, signal: AbortSignal): Promise<Duplex> {
   const { host, port, tls, serverName = host, protocols = [], connectTimeoutMs = defaultConnectTimeoutMs } = options;
   const late = new AbortController();
-  const error = Object.assign(new Error(`no connection within ${connectTimeoutMs / 1000} s`), { code: 'ETIMEDOUT' });
+  const error = Object.assign(new Error(`the connection attempt timed out after ${connectTimeoutMs / 1000} s`), {
+    code: 'ETIMEDOUT',
+  });
   const timer = setTimeout(() => late.abort(error), connectTimeoutMs);
   const either = AbortSignal.any([signal, late.signal]);
   try {

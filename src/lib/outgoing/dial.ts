@@ -121,7 +121,7 @@ function tunnel(socket: Duplex, target: string, proxy: URL, signal: AbortSignal)
     });
     const refuse = (status: number | undefined) => {
       socket.destroy();
-      reject(new Error(`the proxy ${proxy.host} answered ${status} to CONNECT ${target}`));
+      reject(new Error(`the proxy ${proxy.host} responded to CONNECT ${target} with status ${status}`));
     };
     asked.once('connect', ({ statusCode }, tunnelled) => {
       if (statusCode === 200) resolve(tunnelled);

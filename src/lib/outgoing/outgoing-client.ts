@@ -125,7 +125,9 @@ export class OutgoingClient {
   async #connect(host: string, port: number, isSecure: boolean, proxy: URL | undefined): Promise<Duplex> {
     const { connect, connectTimeoutMs = defaultConnectTimeoutMs } = this.#options;
     const limit = new AbortController();
-    const late = Object.assign(new Error(`no connection within ${connectTimeoutMs / 1000} s`), { code: 'ETIMEDOUT' });
+    const late = Object.assign(new Error(`the connection attempt timed out after ${connectTimeoutMs / 1000} s`), {
+      code: 'ETIMEDOUT',
+    });
     const timer = setTimeout(() => limit.abort(late), connectTimeoutMs);
     try {
       // For plain HTTP through a proxy, `host` and `port` are those of the proxy.
@@ -228,7 +230,7 @@ export async function bodyOf(answer: IncomingMessage, maxBytes: number): Promise
   let size = 0;
   for await (const chunk of answer as AsyncIterable<Buffer>) {
     size += chunk.length;
-    if (size > maxBytes) throw new Error(`the body is larger than ${maxBytes} bytes`);
+    if (size > maxBytes) throw new Error(`the response body is larger than ${maxBytes} bytes`);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks);

@@ -88,12 +88,13 @@ export class FrameReader {
       return this.#nextDataPiece(this.#data);
     }
     if (length > maxControlBytes)
-      throw new Error(`SPDY control frame of ${length} bytes: more than ${maxControlBytes}`);
+      throw new Error(`a SPDY control frame is too large: ${length} bytes, and the limit is ${maxControlBytes}`);
     if (this.#buffer.length < headerBytes + length) return undefined;
     const payload = this.#buffer.subarray(headerBytes, headerBytes + length);
     this.#buffer = this.#buffer.subarray(headerBytes + length);
     const frameVersion = (first >>> 16) & 0x7fff;
-    if (frameVersion !== version) throw new Error(`SPDY version ${frameVersion}: only ${version} is supported`);
+    if (frameVersion !== version)
+      throw new Error(`the peer uses SPDY version ${frameVersion}, but only version ${version} is supported`);
     return this.#control(first & 0xffff, flags, payload);
   }
 

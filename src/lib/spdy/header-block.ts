@@ -66,13 +66,14 @@ export class HeaderDecompressor {
   }
 
   #takeZlibHeader(block: Buffer): Buffer {
-    if (block.length < 2 || (block[0]! & 0x0f) !== 8) throw new Error('SPDY header block: not a zlib stream');
+    if (block.length < 2 || (block[0]! & 0x0f) !== 8)
+      throw new Error('a SPDY header block does not start with a valid zlib header');
     if ((block[1]! & presetDictionaryFlag) === 0) {
       this.#window = Buffer.alloc(0);
       return block.subarray(2);
     }
     if (block.length < zlibHeaderBytes || block.readUInt32BE(2) !== headerDictionaryAdler32) {
-      throw new Error('SPDY header block: compressed with an unknown dictionary');
+      throw new Error('a SPDY header block is compressed with an unknown dictionary');
     }
     return block.subarray(zlibHeaderBytes);
   }
@@ -93,7 +94,7 @@ function encodePlain(headers: SpdyHeaders): Buffer {
 function decodePlain(plain: Buffer): Record<string, string> {
   let offset = 0;
   const take = (length: number): Buffer => {
-    if (offset + length > plain.length) throw new Error('SPDY header block: ends in the middle of a header');
+    if (offset + length > plain.length) throw new Error('a SPDY header block is truncated');
     offset += length;
     return plain.subarray(offset - length, offset);
   };

@@ -57,7 +57,7 @@ export class SpdySession {
     connection.on('close', () => {
       this.#releaseDrainWaiters();
       // While a full stream pauses reading, this event is the only sign of a broken connection.
-      if (!connection.readableEnded) this.#loseStreams(new Error('SPDY connection was lost'));
+      if (!connection.readableEnded) this.#loseStreams(new Error('the SPDY connection was lost'));
     });
     this.closed = this.#run();
   }
@@ -101,7 +101,7 @@ export class SpdySession {
       failure = error as Error;
     }
     if (this.#peerSaidGoodbye && !failure) for (const stream of this.#streams.values()) stream.receiveEnd();
-    this.#loseStreams(failure ?? new Error('SPDY connection ended before the stream did'));
+    this.#loseStreams(failure ?? new Error('the SPDY connection ended while the stream was still open'));
     if (failure) this.#connection.destroy();
     else this.#connection.end();
     return failure;
@@ -196,7 +196,7 @@ export class SpdySession {
     return {
       peerKeepsWindows: () => this.#peerKeepsWindows,
       sendData: (data, fin, done) => {
-        if (!this.#connection.writable) done(new Error('SPDY connection is closed'));
+        if (!this.#connection.writable) done(new Error('the SPDY connection is closed'));
         else if (this.#connection.write(this.#writer.data(id, data, fin))) done();
         else this.#drainWaiters.push(done);
       },

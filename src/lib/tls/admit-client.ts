@@ -51,7 +51,7 @@ export class RefusalLog {
 
   /** Logs that a client rejected this server's certificate. */
   wasRefused(address: string | undefined, problem: string): void {
-    this.#logOnce(address, problem, 'a client does not accept the certificate of this server');
+    this.#logOnce(address, problem, "a client rejected this server's certificate");
   }
 
   /** Handles `tlsClientError`. Logs only certificate alerts, not port scans or broken connections. */

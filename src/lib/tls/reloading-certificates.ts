@@ -41,7 +41,7 @@ function read(files: TlsFiles): Pems {
   };
   parseCertificates(pems.caCertificate);
   if (!new X509Certificate(pems.certificate).checkPrivateKey(createPrivateKey(pems.privateKey)))
-    throw new Error(`"${keyFile}" is not the key of "${certFile}"`);
+    throw new Error(`the private key "${keyFile}" does not match the certificate "${certFile}"`);
   return pems;
 }
 
@@ -123,7 +123,7 @@ export class ReloadingCertificates implements grpc.experimental.CertificateProvi
       this.#pems = read(this.#files);
     } catch (error) {
       this.#onProblem(
-        `certificates have changed and cannot be used, so the previous ones stay in use: ${(error as Error).message}`,
+        `the certificate files have changed but are unusable, so the previous certificates stay in use: ${(error as Error).message}`,
       );
       return;
     }

@@ -48,16 +48,17 @@ const environmentKey = 'trimast.serverTls';
 
 export const tlsPolicyField = {
   type: 'object',
-  default: 'TLS 1.2 and later with the ciphers of Node.js, CBC included; `init`, `join` and `up` set it',
-  meaning: 'What every TLS port of this process [accepts](../security/hardening.md#tls).',
+  default:
+    'TLS 1.2 and later with the Node.js default ciphers, which include CBC; `init`, `join` and `up` set this field',
+  meaning: "The TLS versions and cipher suites that this process's listeners [accept](../security/hardening.md#tls).",
   fields: {
-    minVersion: { type: 'text', values: ['1.2', '1.3'], default: '`1.2`', meaning: 'The oldest TLS version.' },
+    minVersion: { type: 'text', values: ['1.2', '1.3'], default: '`1.2`', meaning: 'The oldest accepted TLS version.' },
     cipherSuites: {
       type: 'list',
       of: { type: 'text', values: Object.keys(suites) },
       notEmpty: true,
       default: 'ECDHE with AES-GCM or ChaCha20-Poly1305',
-      meaning: 'Cipher suites for TLS 1.2. Those of TLS 1.3 are always on.',
+      meaning: 'Cipher suites for TLS 1.2. The TLS 1.3 suites are always enabled.',
     },
   } satisfies FieldsOf<TlsPolicy>,
 } satisfies Field;

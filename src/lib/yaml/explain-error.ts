@@ -5,7 +5,8 @@ const unseen = /[\u00a0\u1680\u2000-\u200d\u202f\u205f\u2060\u3000]/;
 /** Returns undefined if no such cause is found; the parser's own message then applies. */
 export function explainError(text: string): string | undefined {
   for (const [index, line] of text.split('\n').entries()) {
-    if (line.startsWith('```')) return `line ${index + 1} is a Markdown code fence: remove such lines`;
+    if (line.startsWith('```'))
+      return `line ${index + 1} is a Markdown code fence: remove the opening and closing fences`;
     // Check only where spaces are significant: in the indentation, and after a dash or key.
     const found = /^[\s-]*(?:[\w./-]+:)?/.exec(line)![0].length;
     const near = line.slice(0, found + 1);

@@ -117,7 +117,7 @@ class Reader {
     if (!node) return;
     if (isAlias(node)) {
       const target = anchors.get(node.source);
-      if (!target) throw new Error(`yaml: there is no anchor "${node.source}" before its alias`);
+      if (!target) throw new Error(`yaml: the alias "*${node.source}" does not refer to an earlier anchor`);
       this.#targets.set(node, target);
       return;
     }
@@ -143,7 +143,7 @@ class Reader {
       this.#fill(entries, node);
       return Object.fromEntries(entries);
     }
-    throw new Error('yaml: a value of an unknown kind');
+    throw new Error('yaml: a node is not a scalar, sequence or mapping');
   }
 
   /** Adds entries in document order: merged keys override the keys above them, and are overridden by those below. */
@@ -167,7 +167,8 @@ class Reader {
 
   #key(node: Tree): string {
     const key = this.#value(node);
-    if (key === null || typeof key === 'object') throw new Error(`yaml: ${JSON.stringify(key)} cannot be a key`);
+    if (key === null || typeof key === 'object')
+      throw new Error(`yaml: ${JSON.stringify(key)} cannot be a key: a key must be a string, number or boolean`);
     return String(key);
   }
 
@@ -185,7 +186,9 @@ class Reader {
   #count(size: number): void {
     this.#repeated += size;
     if (this.#repeated > maxRepeated)
-      throw new Error(`yaml: document contains excessive aliasing: it repeats more than ${maxRepeated} characters`);
+      throw new Error(
+        `yaml: document contains excessive aliasing: its aliases expand to more than ${maxRepeated} characters`,
+      );
   }
 }
 
