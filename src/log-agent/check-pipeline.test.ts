@@ -20,16 +20,19 @@ const secret = { secretKeyRef: { name: 'a', key: 'b' } };
 test.each<[object, string | undefined]>([
   [{ output }, undefined],
   [{ output, nodeFiles: ['/var/log/*.log'] }, undefined],
-  [{ output, nodeFiles: ['/var/*/a.log'] }, 'may have * and ? only in the file name'],
+  [{ output, nodeFiles: ['/var/*/a.log'] }, 'may contain the wildcards * and ? only in the file name'],
   [{ output: { type: 'elasticsearch', url: 'https://a.example', index: '_logs' } }, 'index must not be empty or begin'],
   [{ output: { type: 'ftp' } }, 'spec.output.type: Unsupported value: "ftp": supported values: "forward", "otlp"'],
-  [{ output: { type: 'forward' } }, 'spec.output.servers: Required value: must be a list [...]: HOST:PORT each'],
+  [
+    { output: { type: 'forward' } },
+    'spec.output.servers: Required value: must be a list in which each item is HOST:PORT',
+  ],
   [{ output: { type: 'forward', servers: ['a'] } }, 'spec.output.servers[0]: Invalid value: "a": must be HOST:PORT'],
   [
     { output: { type: 'loki', url: 'loki' } },
     'spec.output: Invalid value: url must be a valid URL that begins with https:// or http://',
   ],
-  [{ output: { ...output, compresion: 'none' } }, 'is compression meant?'],
+  [{ output: { ...output, compresion: 'none' } }, 'did you mean compression?'],
   [{ output, rules: [{ discard: { pattern: '(' } }] }, 'spec.rules[0].discard.pattern: Invalid value'],
   [{ output: { type: 'file', path: '/a' } }, 'spec.output.type: Forbidden: only pipelines in namespace kube-system'],
   [{ output: { type: 'forward', servers: [secret], compression: secret, sharedKey: secret } }, undefined],
@@ -46,7 +49,7 @@ test.each<[object, string | undefined]>([
 test('rejects a size that is not a number', () => {
   const spec = { output: { type: 'file', path: '/a', maxBytes: '10MB' } };
   expect(problemsOf(pipeline(spec, 'kube-system'))).toEqual([
-    'spec.output.maxBytes: Invalid value: "10MB": must be a whole number from 1 on',
+    'spec.output.maxBytes: Invalid value: "10MB": must be a whole number of at least 1',
   ]);
 });
 

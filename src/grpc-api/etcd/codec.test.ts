@@ -220,7 +220,7 @@ test.each([
   [
     'bytes that are no message',
     () => readPut(new ProtoReader(Buffer.from([0x0a, 0x50, 1]))),
-    'not the expected protobuf message',
+    'cannot decode the protobuf message',
   ],
 ])('%s is refused', (_what, read, message) => {
   expect(read).toThrow(message);

@@ -60,8 +60,8 @@ test.each<[string | Uint8Array, string]>([
     'line 3, column 3: " is not expected here: check for a missing comma or colon before it',
   ],
   ['{ "name": }', 'line 1, column 11: "}" is not expected here'],
-  ['{\n "name": "x }\n', 'line 2, column 10: a string has no closing "'],
-  ['{ "name": "C:\\data" }', 'line 1, column 11: a string has a single \\: write \\\\'],
+  ['{\n "name": "x }\n', 'line 2, column 10: a string has no closing quote (")'],
+  ['{ "name": "C:\\data" }', 'line 1, column 11: a string has an unescaped backslash: write \\\\'],
   ['{ "name": yes }', 'yes is not expected here'],
   ['{} {}', 'line 1, column 4: { is not expected here'],
   ['{ \u201cname\u201d: 1 }', 'line 1, column 3: typographic quotation marks (\u201c)'],
@@ -70,7 +70,7 @@ test.each<[string | Uint8Array, string]>([
     '{ name: "x" }',
     'name is not expected here: check for a missing comma or colon, or for a name or string without double quotes',
   ],
-  ['name: x\nport: 1\n', 'it looks like YAML'],
+  ['name: x\nport: 1\n', 'the file looks like YAML'],
   ['[]', 'expected a JSON object'],
   [Buffer.from('{\n"name": "Z\u00fcrich"}', 'latin1'), 'line 2 has characters that are not valid UTF-8'],
 ])('rejects a file that is not a valid JSON object: %j', (content, message) => {
@@ -79,16 +79,16 @@ test.each<[string | Uint8Array, string]>([
 });
 
 test.each<[object, string]>([
-  [{}, 'name is missing, but must be a text'],
-  [{ Name: 'x' }, 'name is missing (there is "Name"), but must be a text'],
+  [{}, 'name is missing, but must be a string'],
+  [{ Name: 'x' }, 'name is missing (there is "Name"), but must be a string'],
   [{ name: 'x', port: '80' }, 'port is "80", but must be a whole number from 1 to 65535'],
   [{ name: 'x', listen: 'fd00::1' }, 'listen is "fd00::1", but must be HOST:PORT'],
   [{ name: 'x', listen: 'a:70000' }, 'listen is "a:70000", but must be HOST:PORT'],
-  [{ name: 'x', masters: [] }, 'masters is [], but must be a list [...]: HOST:PORT each'],
+  [{ name: 'x', masters: [] }, 'masters is [], but must be a list in which each item is HOST:PORT'],
   [{ name: 'x', masters: ['a:1', 'b'] }, 'masters[1] is "b", but must be HOST:PORT'],
   [{ name: 'x', runtime: {} }, 'runtime.kind is missing, but must be "real" or "hollow"'],
   [{ name: 'x', runtime: { kind: 'real' } }, 'runtime.socket is missing, but must be a path'],
-  [{ name: 'x', labels: { a: 1 } }, 'labels.a is 1, but must be a text'],
+  [{ name: 'x', labels: { a: 1 } }, 'labels.a is 1, but must be a string'],
 ])('rejects invalid fields: %j', (config, message) => {
   expect(() => read(JSON.stringify(config))).toThrow(`${file()}: ${message}`);
 });
@@ -108,8 +108,8 @@ test('warns about an unknown field and keeps it', () => {
   expect(config).toMatchObject({ fromTheFuture: { a: 1 } });
   const told = (rest: string) => `${file()}: ${rest}`;
   expect(unknown).toEqual([
-    told('there is no field prot in this version, it does nothing: it may belong to a newer version'),
-    told('there is no field port2 in this version, it does nothing: is port meant?'),
-    told('there is no field fromTheFuture in this version, it does nothing: it may belong to a newer version'),
+    told('there is no field prot in this version, so it has no effect (it may belong to a newer version)'),
+    told('there is no field port2 in this version, so it has no effect (did you mean port?)'),
+    told('there is no field fromTheFuture in this version, so it has no effect (it may belong to a newer version)'),
   ]);
 });

@@ -44,7 +44,7 @@ export const largest = Number.MAX_SAFE_INTEGER;
 export function describeValue(value: Value): string {
   switch (value.type) {
     case 'text':
-      return value.values ? value.values.map((one) => JSON.stringify(one)).join(' or ') : 'a text';
+      return value.values ? value.values.map((one) => JSON.stringify(one)).join(' or ') : 'a string';
     case 'address':
       return 'HOST:PORT';
     case 'path':
@@ -56,7 +56,7 @@ export function describeValue(value: Value): string {
     case 'boolean':
       return 'true or false';
     case 'list':
-      return `a list [...]: ${describeValue(value.of)} each`;
+      return `a list in which each item is ${describeValue(value.of)}`;
     case 'map':
       return `an object in which each value is ${describeValue(value.of)}`;
     case 'object':

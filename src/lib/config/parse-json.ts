@@ -86,7 +86,7 @@ function firstWrong(text: string): number {
 function cause(text: string, at: number): string {
   const character = text[at];
   if (text.trim() === '') return 'the file is empty or has only comments';
-  if (character === undefined) return 'the file ends too early: a closing bracket or brace is missing';
+  if (character === undefined) return 'the file ends too early: a bracket is not closed';
   if (/[\u2018-\u201f\u00ab\u00bb]/.test(character))
     return `typographic quotation marks (${character}) are not allowed: use straight double quotes (")`;
   if (character === "'") return 'strings must be in double quotes (")';

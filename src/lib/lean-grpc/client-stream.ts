@@ -125,7 +125,7 @@ export class ClientStream {
     const { tls, address, path } = this.#options;
     const problem = tls && this.#socket instanceof TLSSocket ? serverProblem(this.#socket, tls.ca) : undefined;
     if (problem !== undefined) {
-      this.#end(grpcStatus.unavailable, `the server's certificate was rejected: ${problem}`);
+      this.#end(grpcStatus.unavailable, `the server is not trusted: ${problem}`);
       return;
     }
     const session = connectHttp2(tls ? 'https://peer' : 'http://peer', {

@@ -366,7 +366,7 @@ describe('bad input', () => {
     stream.end();
     const [headers] = await once(stream, 'response');
     expect(headers[':status']).toBe(415);
-    expect(String(Buffer.concat(await stream.toArray()))).toContain('this port speaks gRPC');
+    expect(String(Buffer.concat(await stream.toArray()))).toContain('this port accepts only gRPC');
   });
 
   test('accepts a gzip message, and refuses other encodings and a message that is too large after decompression', async () => {

@@ -82,7 +82,7 @@ test.each<[string, MsgpackValue]>([
 describe('hostile input', () => {
   test('an oversized message is rejected as soon as its length is known', () => {
     expect(() => [...new MsgpackFrames(1_000).push(Buffer.from('c600100000', 'hex'))]).toThrow(
-      'larger than 1000 bytes',
+      'larger than the limit of 1000 bytes',
     );
   });
 

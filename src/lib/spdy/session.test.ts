@@ -109,7 +109,7 @@ describe('frames', () => {
 
   test('a control frame over the limit is refused before it is buffered', () => {
     const header = Buffer.from([0x80, 3, 0, 1, 0, 0xff, 0xff, 0xff]);
-    expect(() => new FrameReader().push(header)).toThrow(/more than/);
+    expect(() => new FrameReader().push(header)).toThrow(/too large/);
   });
 });
 

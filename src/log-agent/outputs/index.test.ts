@@ -7,7 +7,7 @@ test.each<[object, string | undefined]>([
   [{ type: 'forward', server: ['a:1'] }, 'there is "server"'],
   [{ type: 'forward', servers: ['a:1'], tag: '{name}' }, 'tag has the unknown placeholder {name}'],
   [{ type: 'forward', servers: ['a:1'], username: 'ann' }, 'username needs a sharedKey'],
-  [{ type: 'forward', servers: ['a:1'], compresion: 'none' }, 'is compression meant?'],
+  [{ type: 'forward', servers: ['a:1'], compresion: 'none' }, 'did you mean compression?'],
   [{ type: 'file', path: 'logs' }, 'path must be absolute, but is "logs"'],
   [{ type: 'otlp', url: 'http://otel:4317', protocol: 'grpc', tls: { ca: 'PEM' } }, undefined],
   [

@@ -121,7 +121,7 @@ function scalar(text: string, { type }: Value): unknown {
 
 function checked(key: string, value: unknown): unknown {
   const onUnknown = (message: string) => {
-    throw new Error(message.replace(' in this version, it does nothing', ''));
+    throw new Error(message.replace(' in this version, so it has no effect', ''));
   };
   const [problem] = fieldProblems(
     { [key]: value },

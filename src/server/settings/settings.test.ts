@@ -93,7 +93,7 @@ test.each([
   ['pools', 'x', 'did you mean network.loadBalancerPools'],
   ['network.podCidr', '10.0.0.0/8', "set it in each master's master.json"],
   ['constructor', 'x', 'there is no setting'],
-  ['backup.keep', '0', 'backup.keep is 0, but must be a whole number from 1'],
+  ['backup.keep', '0', 'backup.keep is 0, but must be a whole number of at least 1'],
   ['backup.keep', '', 'must be a whole number'],
   ['backup.schedule', 'often', 'often'],
   ['backup.to', 'backups', 'neither an absolute path'],
