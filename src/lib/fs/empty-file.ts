@@ -15,7 +15,7 @@ export function refuseEmptyFiles(files: readonly (string | undefined)[]): void {
   throw new Error(
     `${empty.join(', ')} ${empty.length === 1 ? 'is' : 'are'} empty, possibly because of a power cut soon after setup. ` +
       'Restore from a backup. Keys that all masters share can also be copied from another master or from the file written by "trimast backup keys". ' +
-      'Otherwise reset this host and join it again, or create the cluster again if it has no other master',
+      'Without a copy, reset this host and join it again, or create the cluster again if it has no other master',
   );
 }
 

@@ -13,6 +13,6 @@ export function splitCertificates(pem: string | Buffer): string[] {
 /** @throws Error if there is no certificate, or one is invalid */
 export function parseCertificates(pem: string | Buffer): X509Certificate[] {
   const certificates = splitCertificates(pem).map((one) => new X509Certificate(one));
-  if (certificates.length === 0) throw new Error('no PEM certificate was found (expected a "BEGIN CERTIFICATE" block)');
+  if (certificates.length === 0) throw new Error('no certificate was found (expected a PEM "BEGIN CERTIFICATE" block)');
   return certificates;
 }
