@@ -1,4 +1,4 @@
-/** An agent that starts with cached pods, one of which belongs to a StatefulSet and may have been replaced. */
+/** Tests an agent that starts with cached pods, one of which belongs to a StatefulSet and may have been replaced. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

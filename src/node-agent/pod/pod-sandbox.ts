@@ -34,7 +34,7 @@ export class PodSandbox {
     }
   }
 
-  /** Makes a sandbox creation that failed for lack of devices due for a retry at once. */
+  /** Makes the retry due at once if the last sandbox creation failed while preparing devices. */
   devicesChanged(): void {
     if (this.#failure && this.#failure.reason !== 'FailedCreatePodSandBox')
       this.#failure = { ...this.#failure, retryAtMs: 0 };

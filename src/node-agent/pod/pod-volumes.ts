@@ -31,8 +31,8 @@ export class PodVolumes {
   }
 
   /**
-   * Prefetches the pod's tokens. Errors are ignored, because the tokens are requested again when the volumes are
-   * written.
+   * Prefetches the pod's service account tokens. Errors are ignored, because the tokens are requested again when the
+   * volumes are written.
    */
   askForTokens(): void {
     this.#firstTokens = this.#pod.context.tokens?.forPod(this.#pod.wanted).catch(() => undefined);

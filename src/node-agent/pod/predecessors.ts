@@ -1,6 +1,7 @@
 /**
- * A pod that was removed from the API without waiting for this node, by a restore or a forced deletion, still runs for
- * its grace period. A successor on the same volume would be a second writer, so it waits. Pure.
+ * A pod that a restore or a forced deletion removed from the API still runs on this node for its grace period. A new
+ * pod with the same PersistentVolumeClaim would be a second writer to the volume, so it waits until the old pod has
+ * stopped. Pure.
  */
 import { claimNames } from '../../api/meta/pod-claims.ts';
 import type { WantedPod } from './types.ts';
@@ -15,9 +16,9 @@ export function mayMeetStranger(pod: WantedPod, strangers: ReadonlyMap<string, s
 }
 
 /**
- * Whether a pod in `removed`, the pods that are being stopped, has the same name as `pod` or shares a claim with it.
- * Names are compared because only the name is known of a pod that a previous agent left. Always false for a pod without
- * claims.
+ * Whether a pod in `removed`, the pods that are being stopped, has the same namespace and name as `pod` or shares a
+ * claim with it. Names are compared because the spec of a pod left by an earlier agent process may be unknown. Always
+ * false for a pod without claims.
  */
 export function hasPredecessor(pod: WantedPod, removed: Iterable<WantedPod>): boolean {
   const claims = claimNames(pod);

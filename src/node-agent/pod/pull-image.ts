@@ -30,7 +30,10 @@ export function pullPolicy(container: Container): PullPolicy {
 /** Access to the images on the cluster's other nodes. */
 export interface SharedImages {
   beforePull(): Promise<void>;
-  /** Returns the registry's last resolution of a full image name; undefined if no node has pulled it. */
+  /**
+   * Returns the digest that the registry last reported for a full image name; undefined if no node has pulled the
+   * image.
+   */
   find(name: string): Promise<RegistryAnswer | undefined>;
   /**
    * Resolves the name through the cluster's cache, which queries the registry once for all nodes. Undefined means that
@@ -45,7 +48,7 @@ export interface SharedImages {
 
 export interface CachedAnswer {
   readonly answer: RegistryAnswer;
-  /** The registry is unavailable, and `answer` is its earlier resolution. */
+  /** Whether `answer` is an earlier resolution, used because the registry is unavailable. */
   readonly isEarlier: boolean;
 }
 
@@ -147,8 +150,8 @@ export class ImagePuller {
   }
 
   /**
-   * If the registry is unavailable, pulls the digest that another node got, provided that the pod may use it. @throws
-   * Error `failure` otherwise
+   * If the registry is unavailable, pulls the digest that another node last resolved the name to, provided that the pod
+   * may use that image. @throws Error `failure` otherwise, or if this pull fails too
    */
   async #pullKnown(image: string, credentials: readonly Credential[], failure: Error): Promise<RegistryAnswer> {
     const { runtime, records, shared, signal } = this.#options;

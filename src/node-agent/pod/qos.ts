@@ -64,8 +64,9 @@ function oomScoreAdjust(pod: WantedPod, container: Container, nodeMemoryBytes: n
 }
 
 /**
- * The container's request, plus an equal share of what the pod requests beyond its containers. A sidecar counts as at
- * least the smallest regular container, so that it is not killed before all of those that it serves.
+ * Returns the memory on which the container's OOM score is based: its request, plus an equal share of what the pod
+ * requests beyond its containers. A sidecar's request is raised to that of the smallest regular container, so that the
+ * sidecar is not the first to be killed.
  */
 function protectedMemory({ spec }: WantedPod, container: Container): number {
   const { initContainers = [], containers, resources } = spec;

@@ -13,7 +13,10 @@ import { hasEnded, isSidecar, newestOf, type ObservedPod } from './types.ts';
 
 type Input = Pick<PlanInput, 'pod' | 'observed' | 'hashOf'>;
 
-/** Sets `restartAll` on the containers. No new round begins if `isEnding` is true. */
+/**
+ * Returns the observed pod with `restartAll` set on the containers that are superseded or whose restart is pending. No
+ * new round begins if `isEnding` is true.
+ */
 export function withRestartAll(input: Input, isEnding: boolean): ObservedPod {
   const { pod, observed } = input;
   const specs = [...(pod.spec.initContainers ?? []), ...pod.spec.containers];

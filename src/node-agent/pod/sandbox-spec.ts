@@ -75,7 +75,8 @@ export function sandboxSpec(pod: WantedPod, context: SandboxContext): SandboxSpe
 }
 
 /**
- * If the first separator of a sysctl name is a slash, dots are part of a component, so the two characters are swapped.
+ * Converts a sysctl name to dotted form. If its first separator is a slash, dots are part of a component, so the two
+ * characters are swapped.
  */
 function dotted(sysctl: string): string {
   return /^[^.]*\//.test(sysctl) ? sysctl.replace(/[./]/g, (separator) => (separator === '.' ? '/' : '.')) : sysctl;

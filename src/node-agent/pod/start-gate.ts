@@ -2,8 +2,9 @@
  * Delays the start of cached pods that must not run twice. While a node was off, it may have been deleted or declared
  * out of service, and its pods replaced on other nodes. Only a master knows whether that has happened.
  *
- * The gate opens for good when a master confirms the node's assignments. It also opens after {@link MASTER_WAIT_MS}, so
- * that a node without masters still runs its pods, unless a master has refused the node or its certificate.
+ * The gate opens permanently when a master confirms the node's assignments. It also opens after {@link MASTER_WAIT_MS},
+ * so that a node that cannot reach a master still runs its pods, unless a master has refused the node or its
+ * certificate.
  */
 import { claimNames } from '../../api/meta/pod-claims.ts';
 import { localNodeOf } from '../../api/volume-binding/inventory.ts';
@@ -67,7 +68,10 @@ export class StartGate {
     this.#cancelTimer?.();
   }
 
-  /** Call it after the workers have received the complete assignments, so that a removed pod does not start. */
+  /**
+   * Opens the gate permanently. Call it after the workers have received the complete assignments, so that a removed pod
+   * does not start.
+   */
   confirm(): void {
     this.stop();
     this.#open('confirmed');

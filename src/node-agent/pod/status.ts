@@ -39,7 +39,7 @@ export interface StatusInput {
   readonly nowMs: number;
   readonly maxBackOffMs?: number | undefined;
   readonly hasRecursiveReadOnly: boolean;
-  /** Whether the pod is stopped when the node loses the lease on its volumes. */
+  /** Whether the pod uses leased volumes, and so must be stopped if the node loses the lease. */
   readonly isLeased?: boolean;
 }
 
@@ -311,8 +311,8 @@ function startProblem(observed: ObservedPod, name: string): { reason: string; me
 }
 
 /**
- * Returns the status of a container that was never created or that the runtime has removed. A finished run keeps its
- * previous status.
+ * Returns the status of a container that has not been started, or that the runtime has removed. A removed container
+ * that had terminated keeps its previous status, unless it is a regular container of a pod that may still run.
  */
 function notCreated(
   input: StatusInput,

@@ -1,5 +1,6 @@
 /**
- * Stops one container gracefully: runs its preStop hook, sends SIGTERM, and sends SIGKILL when the grace period ends.
+ * Stops one container gracefully: runs its preStop hook, sends its stop signal (by default SIGTERM), and sends SIGKILL
+ * when the grace period ends.
  */
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import type { Clock } from '../../lib/clock.ts';

@@ -1,4 +1,4 @@
-/** Pods that the API refuses, but that an earlier release may have stored. */
+/** Tests with pods that the API rejects or warns about, but that an earlier release may have stored. */
 import { expect, test } from 'vitest';
 import type { Container, PodSpec } from '../../api/generated/types/core-v1.ts';
 import { testContainer, testPod } from '../testing/pods.ts';

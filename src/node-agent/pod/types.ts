@@ -51,8 +51,8 @@ export type Ending =
   /** The pod was deleted or is no longer assigned to this node. Stop it and remove everything. */
   | { readonly kind: 'gone'; readonly deadlineMs: number }
   /**
-   * The pod has terminated as a whole, for example by eviction or its deadline. Stop it, and keep its containers until
-   * it is deleted.
+   * The pod has terminated as a whole, for example because it was evicted or exceeded its deadline. Stop it, and keep
+   * its containers until it is deleted.
    */
   | {
       readonly kind: 'over';
@@ -64,7 +64,8 @@ export type Ending =
       readonly disrupted?: boolean;
     }
   /**
-   * The node has no lease on the pod's volumes. Stop the pod and release them. It starts again when the lease is back.
+   * The node has no lease on the pod's volumes. Stop the pod and release the volumes. The pod starts again when the
+   * node regains the lease.
    */
   | { readonly kind: 'no-lease'; readonly message: string; readonly deadlineMs: number };
 

@@ -1,6 +1,6 @@
 /**
- * Rechecks fields that the API rejects or only warns about, because an earlier release may have stored such a pod.
- * Values that the container can run without are ignored. Other unsafe access to the host prevents it from starting.
+ * Rechecks fields that the API rejects or only warns about, because an earlier release may have stored such a pod. An
+ * unsafe value is ignored if the container can run without it, and otherwise prevents the container from starting.
  * Pure.
  */
 import type { Container } from '../../api/generated/types/core-v1.ts';

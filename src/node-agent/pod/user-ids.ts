@@ -1,7 +1,7 @@
 /**
  * Allocates host user and group IDs to pods with a user namespace (`spec.hostUsers: false`). Each pod gets an exclusive
- * range of {@link IDS_PER_POD}. The range is recorded in a sandbox annotation, so there is no state file: a range is
- * free if no sandbox has it.
+ * range of {@link IDS_PER_POD} IDs. The range is recorded in a sandbox annotation, so there is no state file: a range
+ * is free if no sandbox has it.
  */
 import { IDS_PER_POD, type Runtime, type Sandbox } from '../runtime/runtime.ts';
 

@@ -1,6 +1,6 @@
 /**
  * One pod's worker: a serial loop that observes, plans one step and executes it. It is level-triggered, so a duplicate
- * wake-up costs only an extra observation and a missed one only a delay. Slow operations (graceful stops, pulls,
+ * wake-up costs only an extra observation, and a missed wake-up only a delay. Slow operations (graceful stops, pulls,
  * postStart hooks) run concurrently and show up in a later observation. State that must survive an agent restart is
  * kept in the runtime's annotations and the pod's status.
  */
@@ -35,8 +35,8 @@ const MAX_SLEEP_MS = 3_600_000;
 const LEASE_GRACE_MS = 2_500;
 const RETRY_CPUS_MS = 5_000;
 /**
- * The number of consecutive failures at which an event is recorded. One or two failures, as during a restart of
- * containerd, are only logged.
+ * An event is recorded from this many consecutive failures on. One or two failures, as during a restart of containerd,
+ * are only logged.
  */
 const FAILURES_BEFORE_EVENT = 3;
 
@@ -377,7 +377,7 @@ export class PodWorker {
     }
   }
 
-  /** Records an event if the removal fails, so that users can see why the pod stays. */
+  /** Records an event if the removal fails, so that users can see why the pod's cleanup is stuck. */
   async #reportFailure(removal: Promise<void>): Promise<void> {
     try {
       await removal;

@@ -1,4 +1,4 @@
-/** The request of an HTTP probe or hook. Like kubelet, it follows redirects that stay on the same host. */
+/** Sends the request of an HTTP probe or hook. Like kubelet, it follows redirects that stay on the same host. */
 import { request as httpsRequest } from 'node:https';
 import { isIPv6 } from 'node:net';
 import { type HttpAnswer, type HttpQuestion, httpAnswer, isRedirect } from './http-status.ts';

@@ -20,7 +20,7 @@ export interface HttpAnswer {
   readonly body?: string | undefined;
 }
 
-/** A status line and the headers of an interim response are far shorter than this. */
+/** The most that is read while waiting for a status line, or for the headers of a 1xx response or a redirect. */
 const MAX_HEAD_CHARS = 16 * 1024;
 const NOT_IN_PATHS = /[^\x21-\xff]/;
 
@@ -28,7 +28,7 @@ export function isRedirect(status: number): boolean {
   return [301, 302, 303, 307, 308].includes(status);
 }
 
-/** Returns only the response's status code. Kept because released versions export it; probes use `httpAnswer`. */
+/** Returns only the response's status code. Keeps an export of an earlier release working; probes use `httpAnswer`. */
 export async function httpStatus(question: HttpQuestion, timeoutMs: number): Promise<number> {
   return (await httpAnswer(question, timeoutMs)).status;
 }

@@ -28,8 +28,9 @@ export function probeTimeoutMs(probe: Probe): number {
 const ALIGNMENT = 0.05;
 
 /**
- * Aligns steadily succeeding probes to a grid, so that they run in groups. A node with a hundred pods then wakes twice
- * a second instead of twenty times. A probe whose verdict may change is never moved.
+ * Aligns steadily succeeding probes to a grid, so that they run in groups. With 200 probes at the default period, a
+ * node then wakes twice a second instead of twenty times. A probe that has just failed, or whose verdict was not yet
+ * success, is never moved.
  */
 function aligned(atMs: number, periodMs: number): number {
   const gridMs = periodMs * ALIGNMENT;

@@ -2,9 +2,9 @@
  * The agent's interface to a container runtime. Implementations: containerd over CRI (`cri/`), hollow nodes
  * (`hollow/`), and a fake in tests.
  *
- * Stop and remove calls are idempotent: they succeed if the target is gone. Every call fails with {@link RuntimeError}
- * and may be retried. Times are Unix milliseconds. The interface knows nothing of Kubernetes objects beyond names and
- * labels.
+ * Stop and remove calls are idempotent: they succeed if the target is gone. A call that fails throws
+ * {@link RuntimeError} and may be retried. Times are Unix milliseconds. The interface knows nothing of Kubernetes
+ * objects beyond names and labels.
  */
 
 export type RuntimeErrorCode = 'unavailable' | 'not-found' | 'timeout' | 'image-pull' | 'failed';
@@ -277,7 +277,7 @@ export interface RuntimeStatus {
   readonly message: string;
   /** The runtime handlers; empty if the runtime does not report them. The default handler has an empty name. */
   readonly handlers?: readonly RuntimeHandler[];
-  /** Absent if the runtime does not report it. */
+  /** Whether the runtime supports `supplementalGroupsPolicy`. Absent if it does not report this. */
   readonly supplementalGroupsPolicy?: boolean;
 }
 
@@ -340,8 +340,8 @@ export interface Runtime {
   /** Returns the usage of each container's writable layer, by container ID. */
   writableLayers(): Promise<Map<string, { bytes: number; inodes: number }>>;
   /**
-   * Kills the processes that the runtime lost track of when it was killed. Call it periodically. Absent in runtimes
-   * where that cannot happen.
+   * Kills the processes that the runtime lost track of because the runtime itself was killed. Call it periodically.
+   * Absent in runtimes where that cannot happen.
    */
   endForgotten?(): Promise<void>;
   /** Makes the runtime write the container's output to a new file, after the old one was renamed. */

@@ -21,7 +21,10 @@ export class HandshakeQueue {
     this.#address = address;
   }
 
-  /** @throws what `shakeHands` throws, or an Error when the signal aborts or the queue stalls before its turn */
+  /**
+   * @throws what `shakeHands` throws, or an Error if the signal aborts or the queue stalls before `shakeHands` is
+   * called
+   */
   async run<T>(shakeHands: () => Promise<T>, clock: Clock, signal: AbortSignal): Promise<T> {
     const stalled = new AbortController();
     let cancel: () => void;

@@ -216,8 +216,9 @@ export class Heartbeats {
     const images = report?.images.next(this.#answers()) ?? [];
     const pace = this.#paces.get(stream)!;
     const nowMs = this.#clock.monotonicMs();
-    // The idle interval is not used while the node needs a volume lease or has unreachable neighbors: those reports
-    // expire, and a lost node's volumes should move without extra delay.
+    // The idle interval is not used while the node needs a volume lease or has unreachable neighbors: leases and
+    // reports of unreachable nodes expire unless they are repeated, and a lost node's volumes should move without extra
+    // delay.
     const mayPause = leaseAsk === undefined && this.#unreachable.length === 0;
     if (mayPause && !content && images.length === 0 && nowMs + this.#intervalMs / 2 < pace.dueMs) return false;
     const nextMs = mayPause && pace.idleIntervalMs > this.#intervalMs ? pace.idleIntervalMs : 0;

@@ -76,9 +76,7 @@ export class MasterChannel {
     return isReplaced;
   }
 
-  /**
-   * Closes a client whose messages the master does not respond to, so that the next `connect` opens a new connection.
-   */
+  /** Closes a client on which the master has stopped responding, so that the next `connect` opens a new connection. */
   distrust(client: DispatcherClient): void {
     if (this.#client !== client) return;
     this.#client = undefined;

@@ -5,7 +5,10 @@
 import type { Clock } from '../../lib/clock.ts';
 import { abortableConnect } from '../../lib/net/abortable-connect.ts';
 
-/** `address` is `host:port`, with IPv6 in brackets. @throws Error on a timeout, or when the connection is refused */
+/**
+ * `address` is `host:port`, with IPv6 in brackets. @throws Error when the connection fails or times out, or the signal
+ * aborts
+ */
 export function reach(address: string, timeoutMs: number, clock: Clock, signal: AbortSignal): Promise<void> {
   const colon = address.lastIndexOf(':');
   const host = address.slice(0, colon).replace(/^\[(.*)\]$/, '$1');

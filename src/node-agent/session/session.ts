@@ -46,9 +46,9 @@ const REST_DELAY_MS = 500;
 /** The maximum delay of events, even while busy masters request a longer pause. */
 const MAX_REST_DELAY_MS = 15_000;
 const WELCOME_TIMEOUT_MS = 5_000;
-/** If a master acknowledges nothing for this long, the session moves to another. */
+/** The initial time that the session waits for an acknowledgement before it moves to another master. */
 const ACK_TIMEOUT_MS = 10_000;
-/** While the master is overloaded, Welcome and acknowledgements are awaited this long. */
+/** The longest wait for a Welcome or an acknowledgement while the master is overloaded. */
 const OVERLOAD_TIMEOUT_MS = 120_000;
 /**
  * The share of an overloaded master's sessions that leave it per timeout. If all left at once, they would overload the
@@ -504,9 +504,9 @@ export class Session {
   }
 
   /**
-   * Schedules the return to this node's preferred master, once that has been up for a while. Otherwise all sessions
-   * would gather at the masters that restarted first, and the next failure would hit most nodes. The wait is needed
-   * because a master that has just started lacks the recent history, and would resend everything.
+   * Schedules the return to this node's preferred master, once that master has been up for a while. Without the return,
+   * all sessions would gather at the masters that restarted first, and the next failure would hit most nodes. The wait
+   * is needed because a master that has just started lacks the recent history, and would resend everything.
    */
   #returnLater(): void {
     const { clock, random, logger } = this.#options;

@@ -2,7 +2,7 @@
 import type { PodStatus } from '../../api/generated/types/core-v1.ts';
 import { timestampOf } from '../../api/meta/timestamp.ts';
 
-/** Uses kubelet's exact wording, which other controllers match. */
+/** Uses kubelet's exact wording, because controllers may match on it. */
 export const SHUTTING_DOWN = { reason: 'KubeletNotReady', message: 'node is shutting down' } as const;
 
 /** Marks the pod not ready, which removes it from its Services' endpoints. Its containers keep running. */

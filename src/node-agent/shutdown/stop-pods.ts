@@ -10,7 +10,9 @@ import { markInterrupted } from './interrupted.ts';
 import { stopOrder, stopTermsOf } from './stop-terms.ts';
 
 const progressMs = 5_000;
-/** The least time that is allowed for critical pods, however long the other pods took. */
+/**
+ * The minimum cap on the grace period of critical pods, however long the other pods took. `maxGraceMs` still applies.
+ */
 const criticalGraceMs = 30_000;
 
 export interface StopPodsOptions {
@@ -29,7 +31,7 @@ export interface StopPodsOptions {
   readonly onProblem: (pod: string, message: string) => void;
 }
 
-/** Resolves to the number of pods that were running. @throws RuntimeError when they cannot be listed */
+/** Resolves to the number of pods that were running. @throws RuntimeError when the pods cannot be listed */
 export async function stopPods(options: StopPodsOptions): Promise<number> {
   const { runtime, clock, maxGraceMs = Number.POSITIVE_INFINITY } = options;
   const pods = await runningPods(runtime);

@@ -101,7 +101,7 @@ async function stopNode(context: StartContext, parts: NodeParts, running: Runnin
   const { networking, drivers, disks, images, registry, projections, logReceiver, logs } = parts;
   const { started, server, volumeJobs, stopKeeping } = running;
   let isShutdown = false;
-  // Pods stop first, so that they keep their volume leases, DNS and logs while they terminate.
+  // On a host shutdown, pods stop first, so that they keep their volume leases, DNS and logs while they terminate.
   await stopPodsOnHostShutdown({
     socket,
     podsRoot: paths.pods,
@@ -121,8 +121,8 @@ async function stopNode(context: StartContext, parts: NodeParts, running: Runnin
   images.stop();
   registry?.stop();
   await started.stop();
-  // Projected volumes stop updating before the unmount; otherwise a renewed token or key would be written to the disk
-  // under its tmpfs.
+  // Projected volumes stop updating before the unmount. Otherwise a renewed token or key could be written to the disk
+  // directory beneath the unmounted tmpfs.
   await projections.stop();
   if (isShutdown) await unmountVolumes([paths.pods, paths.kubelet], logger);
   await logReceiver?.close();

@@ -1,6 +1,7 @@
 /**
- * Builds a static pod from a manifest file, as kubelet does: the node's name is appended to its name, its UID is a hash
- * of its content, and annotations mark its source. It runs without the API, so it may not refer to API objects. Pure.
+ * Builds a static pod from a manifest file, as kubelet does: the node's name is appended to the pod's name, the UID
+ * defaults to a hash of the content, and annotations mark the source. A static pod runs without the API, so it must not
+ * refer to API objects. Pure.
  */
 import { createHash } from 'node:crypto';
 import { canonicalJson } from '../../api/canonical-json.ts';

@@ -29,7 +29,10 @@ export class ClaimVolumes {
     this.#ask = ask;
   }
 
-  /** Returns undefined if the volume does not respond in time, or has no file system of its own. */
+  /**
+   * Returns undefined if the volume does not respond in time, or if neither its driver nor its file system provides a
+   * state.
+   */
   async state(place: string, askDriver: AskDriver = async () => undefined): Promise<VolumeState | undefined> {
     let answer = this.#inFlight.get(place);
     if (!answer) {

@@ -87,7 +87,7 @@ export class StatsCollector {
     this.#cancelTimer?.();
   }
 
-  /** Omits disk and network stats if `onlyCpuAndMemory` is set. */
+  /** Omits disk, volume, network and pressure (PSI) stats if `onlyCpuAndMemory` is set. */
   async summary(onlyCpuAndMemory: boolean): Promise<Summary> {
     await this.#begin();
     const { pods, storage, writableLayers } = this.#options;

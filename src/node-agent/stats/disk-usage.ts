@@ -18,7 +18,7 @@ export async function diskUsage(folder: string): Promise<DiskUsage> {
   let bytes = top.blocks * BLOCK_BYTES;
   const waiting: BytePath[] = top.isDirectory() ? [folder] : [];
   for (let at = waiting.pop(); at !== undefined && seen.size < MAX_ENTRIES; at = waiting.pop()) {
-    // Skips a directory that was removed meanwhile.
+    // Skips a directory that cannot be opened, for example because it was removed meanwhile.
     const entries = await opendir(at, { encoding: 'buffer' as BufferEncoding }).catch(() => undefined);
     if (!entries) continue;
     for await (const entry of entries) {

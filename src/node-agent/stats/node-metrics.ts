@@ -9,7 +9,7 @@ export interface NodeMetricsOptions {
   readonly nodeName: string;
   readonly version: string;
   readonly workers: ReadonlyMap<string, PodWorker>;
-  /** The node's certificate, used both as a client and on port 10250. */
+  /** The node's certificate, used both as a client and by the agent's HTTPS server. */
   readonly certFile: string | undefined;
 }
 

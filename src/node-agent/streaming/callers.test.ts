@@ -1,4 +1,4 @@
-/** Revocations and limits at the agent's port. */
+/** Tests certificate revocation and stream limits on the agent's HTTPS server. */
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';

@@ -1,6 +1,6 @@
 /**
  * Handles requests for the built-in registry's blobs. Masters and members of `system:masters` have full access. Other
- * nodes may only read and pin the blobs that they copy.
+ * nodes may only read and pin blobs, which they need in order to copy them.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { TLSSocket } from 'node:tls';
