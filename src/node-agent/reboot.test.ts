@@ -105,7 +105,7 @@ test('a StatefulSet pod starts once a master confirms it', async () => {
   await until(() => running().includes('db-0'));
 });
 
-test('a StatefulSet pod starts after the timeout if no master is reachable', async () => {
+test('a StatefulSet pod starts after MASTER_WAIT_MS if no master is reachable', async () => {
   await boot();
   expect(running()).toEqual(['web']);
   slowClock.advance(MASTER_WAIT_MS);
@@ -113,7 +113,7 @@ test('a StatefulSet pod starts after the timeout if no master is reachable', asy
 });
 
 test.each(['UNAUTHENTICATED', 'PERMISSION_DENIED'] as const)(
-  'a StatefulSet pod does not start while a master refuses the node as %s',
+  'a StatefulSet pod does not start while a master refuses the node with %s',
   async (code) => {
     master.refusal = grpc.status[code];
     await startMaster();
@@ -130,7 +130,7 @@ test.each(['UNAUTHENTICATED', 'PERMISSION_DENIED'] as const)(
   },
 );
 
-test('a running StatefulSet pod does not wait after an agent restart', async () => {
+test('after an agent restart, a running StatefulSet pod keeps its containers and has its volumes prepared without a master', async () => {
   const containers = [...runtime.containers.keys()];
   await startAgent();
   await until(() => mounted.size === 2);

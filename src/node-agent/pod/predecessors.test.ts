@@ -53,29 +53,32 @@ test.each([
   ['renamed', 'runs'],
   ['db', 'restarts without its record'],
   ['renamed', 'restarts without its record'],
-])('pod %s starts only when the removed pod on its claim has stopped, while the agent %s', async (name, course) => {
-  const { master, runtime, running, restartAgent } = await startNode();
-  const old = podOf('db', 'old', 'data');
-  master.set(old);
-  await expect.poll(running).toEqual(['old']);
-  const replace = () => {
-    if (name !== 'db') master.remove(old);
-    master.set(podOf(name, 'new', 'data'));
-    // An old pod whose spec is lost may use any claim in its namespace, so after an agent restart the unrelated pod is
-    // put in another namespace.
-    const unrelated = podOf('unrelated', 'unrelated', 'other');
-    master.set(course === 'runs' ? unrelated : { ...unrelated, metadata: { ...unrelated.metadata, namespace: 'b' } });
-  };
-  if (course === 'runs') replace();
-  else await restartAgent(replace);
-  await expect.poll(running).toContain('unrelated');
-  expect(running()).toEqual(['old', 'unrelated']);
-  await expect.poll(() => runtime.calls.join()).toContain('stop old');
-  runtime.kill('old');
-  await expect.poll(running).toEqual(['unrelated', 'new']);
-});
+])(
+  'pod %s starts only after a removed pod that uses the same claim has stopped, while the agent %s',
+  async (name, course) => {
+    const { master, runtime, running, restartAgent } = await startNode();
+    const old = podOf('db', 'old', 'data');
+    master.set(old);
+    await expect.poll(running).toEqual(['old']);
+    const replace = () => {
+      if (name !== 'db') master.remove(old);
+      master.set(podOf(name, 'new', 'data'));
+      // An old pod whose spec is lost may use any claim in its namespace, so after an agent restart the unrelated pod is
+      // put in another namespace.
+      const unrelated = podOf('unrelated', 'unrelated', 'other');
+      master.set(course === 'runs' ? unrelated : { ...unrelated, metadata: { ...unrelated.metadata, namespace: 'b' } });
+    };
+    if (course === 'runs') replace();
+    else await restartAgent(replace);
+    await expect.poll(running).toContain('unrelated');
+    expect(running()).toEqual(['old', 'unrelated']);
+    await expect.poll(() => runtime.calls.join()).toContain('stop old');
+    runtime.kill('old');
+    await expect.poll(running).toEqual(['unrelated', 'new']);
+  },
+);
 
-test('a pod that was running at agent start, was replaced, and is brought back by a restore waits for the other pod on its claim to stop', async () => {
+test('a pod that ran at agent start, was replaced, and is brought back by a restore waits for its replacement on the same claim to stop', async () => {
   const { master, runtime, running, restartAgent } = await startNode();
   const first = podOf('db', 'first', 'data');
   master.set(first);

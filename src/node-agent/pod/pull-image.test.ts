@@ -41,7 +41,7 @@ async function start(settings: VerificationSettings = DEFAULT_VERIFICATION, shar
   return { puller: new ImagePuller(options), records };
 }
 
-it('tries every credential, and shares the image only with pods that have the accepted one', async () => {
+it('tries the pull secrets in turn, and lets only pods with the accepted Secret or its credentials use the image', async () => {
   const { puller } = await start();
   await puller.pull(image, [secretOf('bob'), secretOf('ann')]);
   expect(runtime.calls).toEqual([`pull ${image} as bob`, `pull ${image} as ann`]);
@@ -57,7 +57,7 @@ it('tries every credential, and shares the image only with pods that have the ac
   expect(again.mayUse(image, found, [])).toBe(false);
 });
 
-it('lets every pod use preloaded and public images', async () => {
+it('lets a pod without pull secrets use preloaded and public images, but not a private one', async () => {
   const { puller, records } = await start();
   expect(puller.mayUse('app:1', { id: 'sha256:app:1' }, [])).toBe(true);
   await puller.pull('r.example/public:1', []);
@@ -84,7 +84,7 @@ it('recognizes an image under another spelling of its name', async () => {
     expect(puller.mayUse(name, { id: 'sha256:nginx' }, [])).toBe(true);
 });
 
-it('does not treat an image whose pull outlived the agent as preloaded', async () => {
+it('does not treat an image as preloaded if the agent restarted during its pull', async () => {
   const before = await start();
   await before.records.begin(image);
   const { puller } = await start();
@@ -108,7 +108,7 @@ it('verifies access according to the verification policy', async () => {
   expect(await mayUse(image, 'NeverVerify')).toBe(true);
 });
 
-it('limits parallel pulls, and merges identical ones', async () => {
+it('limits parallel pulls, and merges identical pulls', async () => {
   const { puller } = await start();
   let open = () => {};
   const first = new Promise<void>((resolve) => {
@@ -165,7 +165,7 @@ describe('an image pull while the registry is unavailable', () => {
     expect(during).toEqual([]);
   });
 
-  it('fails for an image that no node has pulled, and when the registry refuses', async () => {
+  it('fails for an image that no node has pulled; a refusal by the registry also fails the pull', async () => {
     const { puller, during } = await startShared(undefined);
     await expect(puller.pull(image, [])).rejects.toThrow('dial tcp');
     const second = await startShared(other({ everyPod: true }));

@@ -16,7 +16,7 @@ test.each([
   ]);
 });
 
-test('recursiveReadOnly Enabled fails without runtime support, and writable mounts report no mode', () => {
+test('recursiveReadOnly Enabled fails without runtime support, and the status of a writable mount omits recursiveReadOnly', () => {
   expect(() => isRecursivelyReadOnly(mount('Enabled'), false)).toThrow('not supported by the runtime');
   expect(mountStatuses([{ name: 'v', mountPath: '/v' }], true)).toEqual([{ name: 'v', mountPath: '/v' }]);
 });

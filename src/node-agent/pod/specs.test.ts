@@ -63,7 +63,7 @@ describe('sandboxSpec', () => {
     expect(sandbox({}).dns?.searches).toEqual(searches);
   });
 
-  it('DNS: applies the resolver limits, and reports the omitted entries', () => {
+  it('DNS: applies the resolver limits, and reports that entries were omitted', () => {
     const context = { clusterDns: ['10.96.0.10'], clusterDomain: 'cluster.local', hostDns };
     const dnsOf = (nameservers: string[], searches: string[]) =>
       podDns(testPod({ dnsConfig: { nameservers, searches } }), context);
@@ -139,7 +139,7 @@ describe('containerSpec', () => {
     );
   });
 
-  it('drops a pod annotation that tries to set the host IDs of the sandbox', () => {
+  it('drops a pod annotation that tries to set the first host user ID of the sandbox', () => {
     const forged = testPod({}, { annotations: { 'dev.trimast.sandbox.firstHostId': '0', mine: '1' } });
     const context = { attempt: 0, logDirectory: '/logs', cgroupParent: '/c', runtimeHandler: '' };
     const spec = sandboxSpec(forged, { ...context, clusterDns: [], clusterDomain: 'cluster.local', hostDns });
@@ -193,7 +193,7 @@ describe('containerSpec', () => {
     expect(masked({ securityContext: { procMount: 'Unmasked' } })).toEqual([]);
   });
 
-  it('sets memory.oom.group on cgroup v2, so that an OOM kill ends the whole container', () => {
+  it('sets memory.oom.group only on cgroup v2', () => {
     const resources = containerConfig(spec({}), sandbox({}).namespaces).linux?.resources;
     const isUnified = existsSync('/sys/fs/cgroup/cgroup.controllers');
     expect(resources?.unified).toEqual(isUnified ? { 'memory.oom.group': '1' } : undefined);

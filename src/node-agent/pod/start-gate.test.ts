@@ -9,7 +9,7 @@ import { isExclusive, MASTER_WAIT_MS, StartGate } from './start-gate.ts';
 const labels = { 'statefulset.kubernetes.io/pod-name': 'db-0' };
 const nfs = { server: 'files.example', path: '/data' };
 
-test('a pod is exclusive if it belongs or belonged to a StatefulSet, unless it is static', () => {
+test('a pod is exclusive (must not run on two nodes) if it belongs or belonged to a StatefulSet, unless it is static', () => {
   const ownedBy = (kind: string) =>
     testPod({}, { ownerReferences: [{ apiVersion: 'apps/v1', kind, name: 'db', uid: 'db' }] });
   expect(isExclusive(ownedBy('StatefulSet'), {})).toBe(true);
@@ -18,7 +18,7 @@ test('a pod is exclusive if it belongs or belonged to a StatefulSet, unless it i
   expect(isExclusive(testPod({}, { labels, annotations: { [configAnnotations.source]: 'file' } }), {})).toBe(false);
 });
 
-test('a pod is exclusive if another node may reach its storage', () => {
+test('a pod is exclusive (must not run on two nodes) if another node may reach its storage', () => {
   const pod = testPod({ volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] });
   const withVolume = (spec: PersistentVolumeSpec) => isExclusive(pod, { volumeOfClaim: () => ({ spec }) });
   expect(withVolume({ nfs })).toBe(true);
@@ -29,7 +29,7 @@ test('a pod is exclusive if another node may reach its storage', () => {
   expect(isExclusive(testPod({ volumes: [{ name: 'data', emptyDir: {} }] }), {})).toBe(false);
 });
 
-test('a refusal closes the gate even after the timeout, but not after a confirmation', () => {
+test('a refusal by a master closes the start gate even after the timeout, but not after a confirmation', () => {
   const clock = new ManualClock();
   const objects = () => ({ configMap: () => undefined, secret: () => undefined });
   const gate = new StartGate({ clock, logger: silentLogger, objects, wake: () => undefined });
@@ -60,7 +60,7 @@ function startedGate() {
   return { gate, warnings, holdsAfter };
 }
 
-test('a refused certificate keeps the gate closed, and the timeout restarts when a master accepts it', () => {
+test('a refused certificate keeps the start gate closed, and the timeout restarts when a master accepts the certificate', () => {
   const { gate, warnings, holdsAfter } = startedGate();
   gate.refuseCertificate('expired');
   gate.refuseCertificate('expired');
@@ -72,7 +72,7 @@ test('a refused certificate keeps the gate closed, and the timeout restarts when
   expect(holdsAfter(1)).toBe(false);
 });
 
-test('an accepted certificate does not end the refusal of a revoked node', () => {
+test('the start gate of a revoked node stays closed when a master accepts its certificate in TLS', () => {
   const { gate, holdsAfter } = startedGate();
   gate.refuse('revoked');
   gate.refuseCertificate('expired');

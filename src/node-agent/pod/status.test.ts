@@ -103,7 +103,7 @@ describe('podStatus', () => {
     expect(condition(unready, 'Ready')?.message).toBe('containers with unready status: [app]');
   });
 
-  it('gives each termination message its share of 12 KiB', () => {
+  it('truncates termination messages to an equal share of 12 KiB per container', () => {
     const names = ['app', 'b', 'c', 'd', 'e', 'f'];
     const pod = testPod({ containers: names.map((name) => testContainer(name)), restartPolicy: 'Never' });
     const containers = names.map((name) => ended(name, 1, 500));
@@ -187,7 +187,7 @@ describe('podStatus', () => {
     expect(condition(third, 'Initialized')?.lastTransitionTime).toBe('1970-01-01T00:01:00Z');
   });
 
-  it('stays Failed with its reason when the deadline was exceeded', () => {
+  it('is Failed with reason DeadlineExceeded when the deadline was exceeded', () => {
     const ending = {
       kind: 'over' as const,
       phase: 'Failed',
@@ -210,7 +210,7 @@ describe('podStatus', () => {
     expect(later.containerStatuses).toEqual(previous.containerStatuses);
   });
 
-  it('respects readiness gates', () => {
+  it('is Ready only when the condition of its readiness gate is True', () => {
     const pod = testPod({ readinessGates: [{ conditionType: 'x.example/lb' }] });
     const containers = [runtimeContainer('app')];
     expect(condition(status(pod, { containers }), 'Ready')?.reason).toBe('ReadinessGatesNotReady');

@@ -35,7 +35,7 @@ test('an AppArmor profile name with a line break is refused', () => {
   expect(() => specOf({ securityContext })).toThrow('AppArmor profile "a\\nb"');
 });
 
-test('an event reports Bidirectional propagation that is not applied', () => {
+test('Bidirectional propagation is reported as ignored for an unprivileged container', () => {
   const volumeMounts = [{ name: 'v', mountPath: '/v', mountPropagation: 'Bidirectional' }];
   const messages = (more: Partial<Container>) =>
     ignoredFields(testPod({ initContainers: [testContainer('init', { volumeMounts, ...more })] }));
@@ -71,7 +71,7 @@ test('a search domain or option with a line break cannot add a line to resolv.co
   expect(omissions).toHaveLength(2);
 });
 
-test('an event reports a setuid bit that is not applied', () => {
+test('a setuid bit in defaultMode is reported as ignored', () => {
   const volumes = [{ name: 'v', downwardAPI: { defaultMode: 0o4755 } }];
   expect(ignoredFields(testPod({ volumes }))).toEqual([expect.stringContaining('downwardAPI.defaultMode')]);
 });

@@ -94,7 +94,7 @@ async function settle(): Promise<void> {
 }
 
 describe('PodWorker', () => {
-  it('treats a run-once container as lost only on runtimes whose containers outlive the agent', async () => {
+  it('fails a restartPolicy Never pod whose running container has vanished, but restarts it on a hollow node', async () => {
     const state = { running: { startedAt: '2026-01-01T00:00:00Z' } };
     const container = {
       name: 'app',
@@ -115,7 +115,7 @@ describe('PodWorker', () => {
     await until(() => runtime.calls.some((call) => call.startsWith('start app')));
   });
 
-  it('starts a pod: init container first, then the others', async () => {
+  it('starts the init container first, and the regular container after it has succeeded', async () => {
     start(testPod({ initContainers: [testContainer('init')] }));
     await until(() => runtime.calls.includes('start init 0'));
     await settle();
@@ -293,7 +293,7 @@ describe('PodWorker', () => {
     expect([...runtime.specs.values()][0]?.env).toEqual([{ name: 'A', value: '1' }]);
   });
 
-  it('stays Ready from the old run to the new one when a container is replaced for a new image', async () => {
+  it('keeps the pod Ready while a container is replaced with an image that is already on the node', async () => {
     const pod = testPod();
     start(pod);
     await until(() => last()?.phase === 'Running');
@@ -309,7 +309,7 @@ describe('PodWorker', () => {
     });
   });
 
-  it('is not Ready when a replaced container cannot run again at once', async () => {
+  it('reports the pod as not Ready when the new image of a replaced container cannot be pulled', async () => {
     const pod = testPod();
     start(pod);
     await until(() => last()?.phase === 'Running');
@@ -359,7 +359,7 @@ describe('PodWorker', () => {
     expect(gone).toEqual(['web']);
   });
 
-  it('stops sooner when the grace period is shortened', async () => {
+  it('stops the container sooner when the grace period is shortened', async () => {
     const pod = testPod();
     start(pod);
     await until(() => last()?.phase === 'Running');
@@ -375,7 +375,7 @@ describe('PodWorker', () => {
     expect(runtime.calls).toContain('stop app 0');
   });
 
-  it('runs the preStop hook before the stop', async () => {
+  it('runs the preStop hook before it stops the container', async () => {
     const lifecycle = { preStop: { exec: { command: ['drain'] } } };
     start(testPod({ containers: [testContainer('app', { lifecycle })] }));
     await until(() => last()?.phase === 'Running');
@@ -419,7 +419,7 @@ describe('PodWorker', () => {
     await until(() => runtime.calls.includes('stop-sandbox'));
   });
 
-  it('does not restart a finished pod, also after a restart of the agent', async () => {
+  it('does not restart a finished pod, even after an agent restart', async () => {
     const pod = testPod({ restartPolicy: 'Never' });
     const first = start(pod);
     await until(() => last()?.phase === 'Running');
@@ -513,7 +513,7 @@ describe('a resize of pod-level resources', () => {
     });
   const changes = () => runtime.calls.slice(5);
 
-  it('updates the containers that inherit the limit, and the status', async () => {
+  it("updates a container that inherits the limit, and the pod's status", async () => {
     start(sized('20Mi'));
     await until(() => last()?.phase === 'Running');
     worker.update(sized('30Mi', '2'));

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { ManualClock } from '../../lib/clock.ts';
 import { ProbeManager, type ProbeManagerOptions } from './probe-manager.ts';
 
-test('probes keep their period when the clock is set back', async () => {
+test('probes keep their period when the wall clock is set back', async () => {
   const clock = new ManualClock();
   let probes = 0;
   const execSync = async () => ({ exitCode: 0, stdout: String(++probes), stderr: '' });

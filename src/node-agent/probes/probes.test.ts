@@ -65,7 +65,7 @@ describe('runHandler', () => {
     expect(await heard).not.toHaveProperty('accept');
   });
 
-  it('opens TCP connections', async () => {
+  it('a TCP probe succeeds on an open port, and reports ECONNREFUSED on a closed port', async () => {
     expect((await run({ tcpSocket: { port } })).ok).toBe(true);
     await new Promise<void>((resolve) => server.close(() => resolve()));
     expect((await run({ tcpSocket: { port } })).message).toContain('ECONNREFUSED');
@@ -161,7 +161,7 @@ describe('ProbeManager', () => {
     expect(failures).toEqual(['readiness', 'readiness']);
   });
 
-  it('ignores probe errors while the runtime is unavailable, but counts timeouts', async () => {
+  it('keeps the verdict while the runtime is unavailable, but counts timeouts as failures', async () => {
     watch({ livenessProbe: { ...exec, failureThreshold: 2 }, readinessProbe: exec }, { started: true, ready: true });
     runtime.broken.set('exec', new RuntimeError('unavailable', 'down'));
     for (let i = 0; i < 20; i++) await pass(1_000);
@@ -202,7 +202,7 @@ describe('ProbeManager', () => {
     expect(probes.verdict('c')).toEqual({ started: true, ready: true });
   });
 
-  it('forgets containers that no longer run', async () => {
+  it('stops probing containers that no longer run', async () => {
     watch({ readinessProbe: exec });
     probes.sync('u', []);
     await pass(10_000);

@@ -157,7 +157,7 @@ it('a session stays with an overloaded master until another master has capacity'
   await masters[1]!.dispatcher.until(() => hellos()[1] === 1);
 });
 
-it('a session leaves an overloaded master only with a small probability, so that not all nodes move at once', {
+it('a session leaves an overloaded master only when a random draw allows it', {
   timeout,
 }, async () => {
   let chance = 0.5;
@@ -182,7 +182,7 @@ it('a session does not leave a master before it knows whether the masters are ov
   expect(warnings).toEqual([]);
 });
 
-it('a node uses the idle heartbeat interval that a master allows, but not while it has something to report', {
+it('a node uses the idle heartbeat interval that a master allows, but not while it reports unreachable nodes', {
   timeout,
 }, async () => {
   const { masters, session, pass } = await start(2);
@@ -201,7 +201,7 @@ it('a node uses the idle heartbeat interval that a master allows, but not while 
   expect(large.nextMs).toBe(0);
 });
 
-it('a session checks whether masters on the idle heartbeat interval are overloaded before it leaves one', {
+it('a session stays with its master if all masters become overloaded during the idle heartbeat interval', {
   timeout,
 }, async () => {
   const { masters, session, pass, hellos } = await start(2);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { ManualClock } from '../../lib/clock.ts';
 import { HANDSHAKES_AT_ONCE, HandshakeQueue, STALLED_QUEUE_MS } from './handshake-queue.ts';
 
-it('keeps nodes queued while handshakes succeed, and rejects them when the queue stalls', async () => {
+it('the handshake queue keeps nodes waiting while handshakes succeed, and rejects them when it stalls', async () => {
   const clock = new ManualClock();
   const queue = new HandshakeQueue('master:6444');
   const { signal } = new AbortController();

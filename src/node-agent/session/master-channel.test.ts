@@ -86,7 +86,7 @@ async function silentListener(): Promise<string> {
   return `127.0.0.1:${port}`;
 }
 
-it('reach fails after its timeout, and at once when aborted', async () => {
+it('reach fails after its timeout or when aborted, but not when only this process was stalled', async () => {
   const clock = new ManualClock();
   const { signal } = new AbortController();
   const silent = await silentListener();

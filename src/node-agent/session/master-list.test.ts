@@ -11,7 +11,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('prefers learned masters to configured ones, also after a restart, and stores them in a private file', () => {
+test('MasterList prefers learned masters to configured ones, also after a restart, and stores them with mode 0600', () => {
   const file = join(folder, 'data/masters.json');
   const list = new MasterList(['a:1', 'b:1'], file, silentLogger);
   let changes = 0;
@@ -29,7 +29,7 @@ test('prefers learned masters to configured ones, also after a restart, and stor
   expect(statSync(join(folder, 'data')).mode & 0o777).toBe(0o700);
 });
 
-test('an invalid file is treated as missing', () => {
+test('MasterList uses the configured masters if its file is invalid', () => {
   const file = join(folder, 'broken.json');
   for (const content of ['{', '{"a": 1}', '["no address"]']) {
     writeFileSync(file, content);

@@ -24,7 +24,7 @@ describe('WantedSet', () => {
   const apply = (wanted: WantedSet, changes: object[], revision: bigint) =>
     wanted.apply(changes as unknown as Input, revision);
 
-  it('drops the objects that a full set omits, once the set is complete', () => {
+  it('drops the objects that a full update omits, once the update is complete', () => {
     const wanted = new WantedSet();
     wanted.beginSession(true);
     apply(wanted, [set('a'), set('b')], 5n);
@@ -75,7 +75,7 @@ describe('Outbox', () => {
     expect(outbox.next(true)?.updates).toHaveLength(1);
   });
 
-  it('holds events back until they are requested, and then puts them last', () => {
+  it('holds events back until the caller includes delayable updates, and then puts them last', () => {
     const outbox = new Outbox();
     outbox.add({ ...status('created'), kind: StatusUpdate_Kind.EVENT });
     expect(outbox.next(false)).toBeUndefined();
@@ -85,7 +85,7 @@ describe('Outbox', () => {
     expect(names(true)).toEqual(['a', 'b', 'created']);
   });
 
-  it('drops a delayable status when its pod is gone, and keeps urgent ones', () => {
+  it('drops a delayable status when its pod is gone, and keeps an urgent status', () => {
     const outbox = new Outbox();
     const names = (withRest: boolean) => {
       const batch = outbox.next(withRest);
@@ -110,7 +110,7 @@ describe('Outbox', () => {
   });
 });
 
-it('masterOrder differs between nodes and is stable for each', () => {
+it('masterOrder differs between nodes, and does not depend on the order of its input', () => {
   const masters = ['a:1', 'b:1', 'c:1'];
   const orders = new Set(Array.from({ length: 30 }, (_, i) => masterOrder(masters, `node-${i}`).join()));
   expect(orders.size).toBe(6);
@@ -337,7 +337,7 @@ describe('Session', () => {
     silent.close();
   });
 
-  it('changes nothing while no master is reachable, and reports once one is back', async () => {
+  it('removes no assignment while no master is reachable, and sends the pending status when a master is back', async () => {
     for (const master of masters) master.set(testPod());
     const running = start();
     const master = await home();

@@ -38,7 +38,7 @@ describe('WantedFiles', () => {
     expect(await files().load()).toEqual(state);
   });
 
-  it('resets the revision after a reboot, so that the full set is requested', async () => {
+  it('resets the revision when a reboot has erased the Secrets file', async () => {
     const before = files();
     before.save(() => state);
     await before.flush();

@@ -81,7 +81,7 @@ describe('planMirrors', () => {
   });
 });
 
-it('a pod from the API is never treated as static, whatever its annotations say', () => {
+it('a pod from the API is not treated as static, even if its source annotation says "file"', () => {
   const posing = testPod({}, { annotations: { [configAnnotations.source]: 'file', other: 'a' } });
   expect(isStatic(asFromApi(posing))).toBe(false);
   expect(asFromApi(posing).metadata.annotations).toMatchObject({ other: 'a' });

@@ -35,7 +35,7 @@ it('prefers the usage that the driver reports, and falls back to the file system
   expect(found?.usage?.capacityBytes).toBe(blocks * bsize);
 });
 
-it('times out on an unresponsive file system, and does not query it again meanwhile', async () => {
+it('times out on an unresponsive file system, and sends no second query while the first is pending', async () => {
   const impatient = {
     ...systemClock,
     setTimer(_: number, callback: () => void) {

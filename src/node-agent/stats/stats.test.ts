@@ -138,7 +138,7 @@ describe('metrics', () => {
     ],
   };
 
-  it('resourceMetrics uses the names that the metrics API reads', () => {
+  it("resourceMetrics renders CPU and memory usage under kubelet's metric names", () => {
     const lines = resourceMetrics(summary).split('\n');
     expect(lines).toContain('container_cpu_usage_seconds_total{container="a\\"b",namespace="ns",pod="p"} 2.5');
     expect(lines).toContain('node_memory_working_set_bytes 20');
@@ -146,7 +146,7 @@ describe('metrics', () => {
     expect(lines.filter((line) => line.startsWith('# TYPE')).length).toBe(8);
   });
 
-  it('cadvisorMetrics uses the names of cAdvisor', () => {
+  it("cadvisorMetrics uses cAdvisor's metric names and labels", () => {
     const usage = {
       ...{ cpuNs: 5e9, memoryBytes: 100, workingSetBytes: 70, rssBytes: 60, swapBytes: 0, cacheBytes: 8 },
       ...{ pageFaults: 0, majorPageFaults: 0, processes: 3, cpuPeriods: 20, throttledPeriods: 5, throttledNs: 7e9 },

@@ -68,7 +68,7 @@ async function start(file: string) {
   return { revocations, state, ask };
 }
 
-test('a revoked node loses its stream and every route, also after a restart, until it has a new certificate', async () => {
+test("a revoked node's stream is closed and its requests are refused, also after a restart, until it has a new certificate", async () => {
   const { revocations, ask } = await start('nodes.json');
   const [stream, bystander] = [await ask('two'), await ask('three')];
   const ended = new Promise((resolve) => stream.resume().once('close', resolve));
@@ -94,7 +94,7 @@ test('a removed master is refused until a revocation list without it arrives', a
   expect((await (await start('masters.json')).ask('master')).statusCode).toBe(200);
 });
 
-test('after a revocation, tokens are reviewed again, including those of running requests', async () => {
+test('after a revocation, bearer tokens are reviewed again, including those of running requests', async () => {
   const { revocations, state, ask } = await start('tokens.json');
   const asPod = (path: string) => ask('none', path, { authorization: 'Bearer token' });
   const running = asPod('/doctor').catch(({ code }) => code);

@@ -55,7 +55,7 @@ async function ask(who: string, wanted: string, offset = 0) {
   return { sizeBytes, got: await buffer(body) };
 }
 
-test('a node can fetch a blob whole or from an offset, and other users cannot', async () => {
+test('a node can fetch a blob whole or from an offset, and an ordinary user cannot', async () => {
   expect((await ask('two', digest)).got.equals(layer)).toBe(true);
   const rest = await ask('two', digest, 1_999_990);
   expect(rest).toEqual({ sizeBytes: layer.length, got: layer.subarray(-10) });

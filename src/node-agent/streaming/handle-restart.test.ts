@@ -9,7 +9,7 @@ function ask(restart: () => void): unknown {
   return JSON.parse(said.join(''));
 }
 
-test('refuses the restart, with the reason, if the agent could not start again', () => {
+test('the agent refuses a restart, with the reason, if it would fail to start again', () => {
   expect(ask(() => undefined)).toMatchObject({ restarts: true });
   const restart = () => {
     throw new Error('agent.json: masters is missing');

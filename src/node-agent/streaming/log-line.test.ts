@@ -22,7 +22,7 @@ function print(text: string, format: Partial<LogFormat> = {}, blockBytes = text.
 }
 
 describe('LogFormatter', () => {
-  it('prints messages and joins partial lines, for any block size', () => {
+  it('prints messages and joins partial lines, whatever the size of the input blocks', () => {
     const expected = 'one\ntwo, its end\n\n indented\nno CRI line\n stdout F neither\n';
     for (const blockBytes of [1, 7, 64, 10_000]) expect(print(file, {}, blockBytes)).toBe(expected);
   });

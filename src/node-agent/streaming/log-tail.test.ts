@@ -11,7 +11,7 @@ test.each([
   ['and so are its parts together', [line('F', 'one'), line('P', 'tw'), line('P', 'o')], 1, 1],
   ['it comes before the ones above it', [line('F', 'one'), line('F', 'two'), line('P', 'three')], 2, 1],
   ['parts of a whole line count once', [line('F', 'one'), line('P', 'tw'), line('F', 'o')], 1, 1],
-])('%s', async (_, lines, wanted, first) => {
+])('findTailOffset: %s', async (_, lines, wanted, first) => {
   const folder = await mkdtemp(join(tmpdir(), 'log-tail-'));
   const text = lines.join('');
   await writeFile(join(folder, 'log'), text);

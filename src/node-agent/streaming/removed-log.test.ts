@@ -22,7 +22,7 @@ async function read(query: string): Promise<string> {
   return Buffer.concat(parts).toString();
 }
 
-test('prints all attempts, including compressed files, and honors tailLines and limitBytes', async () => {
+test('prints the logs of all container runs, including compressed files, and honors tailLines and limitBytes', async () => {
   writeFileSync(join(folder, '10.log'), lines(30, 40));
   writeFileSync(join(folder, '2.log'), lines(20, 30));
   writeFileSync(join(folder, '2.log.20260102-000000002'), lines(10, 20));

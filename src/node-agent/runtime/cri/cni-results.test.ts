@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { removeEmptyCniResults } from './cni-results.ts';
 
-test('only the empty results of the named sandbox are removed', async () => {
+test('only the empty CNI result files of the given sandbox are removed', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'cni-results-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const files = { 'trimast-ab-eth0': '', 'cni-loopback-ab-lo': '{}', 'trimast-abc-eth0': '' };

@@ -62,7 +62,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-it('gives a pull a deadline of hours, and an image removal one of minutes', async () => {
+it('gives an image pull a deadline of over 12 hours, and an image removal over 90 seconds', async () => {
   await runtime.pullImage('registry.example/model:1', undefined, stop.signal);
   await runtime.removeImage('registry.example/model:1');
   expect(minutes.pull).toBeGreaterThan(12 * 60);
