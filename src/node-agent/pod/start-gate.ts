@@ -84,8 +84,8 @@ export class StartGate {
     this.#state = 'refused';
     this.#options.logger.warn(
       { reason },
-      'a master refuses this node: cached pods of StatefulSets or with shared storage will not start. ' +
-        'Renew the certificate of the node, or join it again',
+      'a master has refused this node: cached pods that belong to StatefulSets or use shared storage will not start. ' +
+        "Renew the node's certificate, or join the node again",
     );
   }
 
@@ -99,8 +99,8 @@ export class StartGate {
     this.#state = 'certificate-refused';
     this.#options.logger.warn(
       { reason },
-      "a master refuses this node's certificate: cached pods of StatefulSets or with shared storage will not start " +
-        'until a master accepts it. Check the clocks, renew the certificate, or join the node again',
+      "a master has refused this node's certificate: cached pods that belong to StatefulSets or use shared storage " +
+        'will not start until a master accepts it. Check the clocks, renew the certificate, or join the node again',
     );
   }
 
@@ -119,7 +119,7 @@ export class StartGate {
     if (!this.#waiting.has(uid))
       this.#options.logger.info(
         { pod: `${namespace}/${name}`, uid },
-        'pod waits for a master to confirm that it was not replaced on another node',
+        'not starting the pod until a master confirms that the pod has not been replaced on another node',
       );
     this.#waiting.add(uid);
     return true;

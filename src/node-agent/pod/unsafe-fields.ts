@@ -49,7 +49,7 @@ export function ignoredFields(pod: WantedPod): string[] {
     ...modes.map(({ field }) => `Only the permission bits (0777) of ${field} are applied`),
     ...unshared.map(
       ({ name }) =>
-        `Container "${name}" gets HostToContainer propagation instead of Bidirectional: it is not privileged`,
+        `Container "${name}" gets HostToContainer mount propagation: Bidirectional requires privileged or SYS_ADMIN`,
     ),
   ];
 }

@@ -31,7 +31,8 @@ export async function probeHttp(first: HttpQuestion, isHttps: boolean, timeoutMs
 /** Returns the request that follows a redirect. A custom Host header is kept only for a relative redirect. */
 function redirected(question: HttpQuestion, to: URL, isAbsolute: boolean): HttpQuestion {
   const defaultPort = { 'http:': 80, 'https:': 443 }[to.protocol];
-  if (defaultPort === undefined) throw new Error(`redirect to the unsupported scheme "${to.protocol}"`);
+  if (defaultPort === undefined)
+    throw new Error(`the server redirected to a URL with the unsupported scheme "${to.protocol}"`);
   const { host: _, ...withoutHost } = question.headers;
   return {
     host: question.host,

@@ -31,7 +31,12 @@ export class HandshakeQueue {
     const watch = (successes: number) => {
       cancel = clock.setTimer(STALLED_QUEUE_MS, () => {
         if (this.#successes > successes) watch(this.#successes);
-        else stalled.abort(new Error(`too many nodes of this process are connecting to ${this.#address}`));
+        else
+          stalled.abort(
+            new Error(
+              `timed out waiting to connect to ${this.#address}: too many nodes in this process are connecting to it`,
+            ),
+          );
       });
     };
     watch(this.#successes);

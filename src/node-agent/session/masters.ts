@@ -42,7 +42,7 @@ export class Masters {
   /** See {@link MasterChannel.connect}. */
   async connect(address: string): Promise<DispatcherClient> {
     const channel = this.#channels.get(address);
-    if (!channel) throw new Error(`${address} is no longer a master`);
+    if (!channel) throw new Error(`${address} is no longer in the list of masters`);
     return channel.connect();
   }
 

@@ -16,7 +16,7 @@ export function reach(address: string, timeoutMs: number, clock: Clock, signal: 
     const socket = abortableConnect({ host, port: Number(address.slice(colon + 1)) }, signal);
     const cancelTimer = clock.setTimer(timeoutMs, () => {
       // Polls I/O first, in case the connection succeeded while this process was busy.
-      setImmediate(() => socket.destroy(new Error(`${address} does not answer within ${timeoutMs} ms`)));
+      setImmediate(() => socket.destroy(new Error(`connection to ${address} timed out after ${timeoutMs} ms`)));
     });
     socket.once('connect', () => {
       resolve();

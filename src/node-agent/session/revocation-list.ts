@@ -37,7 +37,10 @@ export class RevocationList {
       writeKept(this.#file, entries);
       this.#isSaved = true;
     } catch (error) {
-      this.#logger.warn({ reason: (error as Error).message }, 'the revocations could not be saved for the next start');
+      this.#logger.warn(
+        { reason: (error as Error).message },
+        'the list of revoked identities could not be saved for the next start',
+      );
     }
   }
 

@@ -306,7 +306,7 @@ export class Session {
   async #callAnyMaster<T>(
     ask: (client: DispatcherClient, options: { readonly deadline: number }) => Promise<T>,
   ): Promise<T> {
-    let failure: unknown = new Error('no master is known');
+    let failure: unknown = new Error('the agent has no master address');
     const isLast = (address: string) => Number(this.#heartbeats.isSilent(address));
     for (const address of this.#masters.addresses.toSorted((a, b) => isLast(a) - isLast(b))) {
       const startedMs = performance.now();
@@ -565,7 +565,7 @@ export class Session {
         this.#watch(patience, what, sinceMs);
         return;
       }
-      logger.warn({ timeoutMs }, `${what} from the master`);
+      logger.warn({ timeoutMs }, `the session timed out: ${what} from the master`);
       patience.expired();
       // Discards the connection only if the master does not respond to heartbeats either. Otherwise the connection
       // works, and another handshake would only add to the master's load.

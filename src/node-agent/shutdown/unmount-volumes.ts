@@ -29,9 +29,9 @@ export async function unmountVolumes(roots: readonly string[], logger: Pick<Logg
     // Each file system is unmounted by its own process, so that an unresponsive server delays no other volume.
     for (let round = 0; round < rounds; round++) await Promise.all((await list()).map(unmount));
     const left = (await list()).flat();
-    if (left.length > 0) logger.warn({ mounts: left }, 'volumes are still mounted at the shutdown of the host');
+    if (left.length > 0) logger.warn({ mounts: left }, 'some volumes could not be unmounted during host shutdown');
   } catch (err) {
-    logger.warn({ err }, 'cannot unmount the volumes at the shutdown of the host');
+    logger.warn({ err }, 'cannot unmount the volumes during host shutdown');
   }
 }
 

@@ -86,7 +86,9 @@ export class ManifestFolder {
     try {
       const names = (await readdir(folder)).filter((name) => !name.startsWith('.')).sort();
       if (names.length > MAX_MANIFESTS)
-        this.#problem(`${names.length} files in "${folder}": only the first ${MAX_MANIFESTS} are read`);
+        this.#problem(
+          `the static pod directory "${folder}" has ${names.length} files; only the first ${MAX_MANIFESTS} are read`,
+        );
       const manifests = new Map<string, Manifest>();
       for (const name of names.slice(0, MAX_MANIFESTS)) {
         const manifest = await this.#manifest(join(folder, name));
@@ -127,13 +129,13 @@ export class ManifestFolder {
     try {
       const found = await stat(path);
       if (!found.isFile()) return undefined;
-      if (found.size > MAX_MANIFEST_BYTES) throw new Error(`larger than ${MAX_MANIFEST_BYTES} bytes`);
+      if (found.size > MAX_MANIFEST_BYTES) throw new Error(`the file is larger than ${MAX_MANIFEST_BYTES} bytes`);
       const text = decodeText(await readFile(path));
       if (text === before?.text) return before;
       return { text, pod: (await this.#parse(text, path)) ?? before?.pod };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-      this.#problem(`"${path}" cannot be read: ${String(error)}`);
+      this.#problem(`cannot read the static pod manifest "${path}": ${String(error)}`);
       return before;
     }
   }
@@ -160,7 +162,8 @@ export class ManifestFolder {
     for (const [file, { pod }] of this.#manifests) {
       if (!pod) continue;
       const key = `${pod.metadata.namespace}/${pod.metadata.name}`;
-      if (pods.has(key)) this.#problem(`"${file}" describes pod ${key}, which another file describes already`);
+      if (pods.has(key))
+        this.#problem(`ignoring the static pod manifest "${file}": another manifest already defines pod ${key}`);
       else pods.set(key, pod);
     }
     this.#lastProblems = this.#currentProblems;

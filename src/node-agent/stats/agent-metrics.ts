@@ -73,7 +73,7 @@ export const clientRenewalErrors = metrics
 export const serverRenewalErrors = metrics
   .counter({
     name: 'kubelet_server_expiration_renew_errors',
-    help: 'Failed attempts to renew the serving certificate of port 10250, which is also the client certificate.',
+    help: "Failed attempts to renew the agent's serving certificate, which is also its client certificate.",
   })
   .with();
 

@@ -56,7 +56,7 @@ function pluginName(source: string): string {
 function addVolumes(metrics: MetricsRegistry, workers: ReadonlyMap<string, PodWorker>): void {
   const described = {
     name: 'volume_manager_total_volumes',
-    help: 'Volumes of pods by source.',
+    help: 'Number of pod volumes, by plugin and state.',
     type: 'gauge' as const,
   };
   metrics.sampled({ ...described, labels: ['plugin_name', 'state'] }, () => {

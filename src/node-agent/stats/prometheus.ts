@@ -62,7 +62,7 @@ export function resourceMetrics({ node, pods }: Summary): string {
     text.metric(
       `${of}_swap_usage_bytes`,
       'gauge',
-      `Swap that the ${of} uses, in bytes`,
+      `Current swap usage of the ${of} in bytes`,
       rows.flatMap(([labels, stats]) => (stats ? [[labels, stats.swapUsageBytes] as const] : [])),
     );
   swap('node', [[{}, node.swap]]);

@@ -72,7 +72,7 @@ export class Callers {
   async run({ name, isMaster }: Caller, request: IncomingMessage, work: () => Promise<void>): Promise<void> {
     const { total, perCaller } = this.#options.streamLimits ?? defaultLimits;
     const own = this.#counts.get(name) ?? 0;
-    if (this.streams >= total) throw tooMany(`this node already has ${total} open streams`);
+    if (this.streams >= total) throw tooMany(`this node has reached its limit of ${total} open streams`);
     if (own >= perCaller && !isMaster)
       throw tooMany(`user "${name}" has ${own} streams on this node, which is the limit`);
     this.#counts.set(name, own + 1);

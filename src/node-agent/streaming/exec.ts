@@ -109,7 +109,7 @@ export class ContainerdExecutor implements CommandExecutor {
       this.#tasks.unary(Tasks.method.kill, { ...ids, signal: sigkill }, timeLimit()).catch((error: unknown) => {
         this.#logger.debug(
           { err: error, ...ids },
-          'could not kill an exec process whose client is gone; it may have ended',
+          'could not kill an exec process whose client has disconnected; the process may have exited',
         );
       });
     };
@@ -143,7 +143,10 @@ export class ContainerdExecutor implements CommandExecutor {
       closeAfterWrites(to)
         .then(() => this.#tasks.unary(Tasks.method.closeIO, { ...ids, stdin: true }, timeLimit()))
         .catch((error: unknown) => {
-          this.#logger.debug({ err: error, ...ids }, 'could not close the input of an exec process; it may have ended');
+          this.#logger.debug(
+            { err: error, ...ids },
+            'could not close the stdin of an exec process; the process may have exited',
+          );
         });
     });
   }

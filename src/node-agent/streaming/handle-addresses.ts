@@ -14,7 +14,7 @@ export async function handleAddresses(
   response: ServerResponse,
 ): Promise<void> {
   if (!answer) throw new ApiError('NotFound', 'this node does not serve load balancer addresses');
-  if (request.method !== 'POST') throw new ApiError('MethodNotAllowed', 'claims are sent with POST');
+  if (request.method !== 'POST') throw new ApiError('MethodNotAllowed', 'address claims must be sent with POST');
   const claims = answer(await claimsIn(request));
   response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ claims }));
 }

@@ -11,7 +11,7 @@ export async function handleContent(
   response: ServerResponse,
 ): Promise<void> {
   const blob = await content?.(digest);
-  if (!blob) throw new ApiError('NotFound', `this node does not have ${digest}`);
+  if (!blob) throw new ApiError('NotFound', `this node does not have the image blob ${digest}`);
   // On an error, the connection is dropped. The client then fetches the rest of the blob from another source.
   await answerBlob(request, response, digest, blob).catch(() => response.destroy());
 }

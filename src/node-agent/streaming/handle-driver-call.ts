@@ -26,7 +26,7 @@ export async function handleDriverCall(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  if (request.method !== 'POST') throw new ApiError('MethodNotAllowed', 'drivers are called with POST');
+  if (request.method !== 'POST') throw new ApiError('MethodNotAllowed', 'a CSI driver call must be sent with POST');
   const method = [Identity, Controller]
     .find(({ typeName }) => typeName === service)
     ?.methods.find((one): one is DescMethodUnary => one.methodKind === 'unary' && one.name === methodName);

@@ -19,7 +19,7 @@ export async function handleLogEvents(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  if (request.method !== 'POST') throw new ApiError('MethodNotAllowed', 'events must be sent with POST');
+  if (request.method !== 'POST') throw new ApiError('MethodNotAllowed', 'log events must be sent with POST');
   if (!take) throw new ApiError('ServiceUnavailable', 'this node does not ship logs');
   const lines = (await bodyOf(request, maxBytes)).toString().split('\n');
   try {

@@ -66,7 +66,7 @@ export async function handleUpgrade(
     case 'connect':
       return handleConnect(pods.findPod(route.namespace, route.pod), route.pod, route.port, upgrade);
     default:
-      throw new ApiError('BadRequest', `${route.kind} is not served on an upgraded connection`);
+      throw new ApiError('BadRequest', `a "${route.kind}" request must not upgrade the connection`);
   }
 }
 

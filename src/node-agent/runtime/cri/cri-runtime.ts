@@ -120,7 +120,7 @@ class CriRuntime implements Runtime {
       this.#query('ContainerStatus', RuntimeService.method.containerStatus, { containerId: id }),
       this.#query('ListContainers', RuntimeService.method.listContainers, { filter: { id } }),
     ]);
-    if (!status) throw new RuntimeError('not-found', `container ${id} is gone`);
+    if (!status) throw new RuntimeError('not-found', `container ${id} no longer exists`);
     return toContainer(status, containers[0]?.podSandboxId ?? '');
   }
 
@@ -350,7 +350,10 @@ class CriRuntime implements Runtime {
       await call();
     } catch (error) {
       if (!(await removeEmptyCniResults(sandboxId))) throw error;
-      this.#logger.warn({ sandboxId }, "removed the sandbox's empty cached CNI results, which a power cut can leave");
+      this.#logger.warn(
+        { sandboxId },
+        "removed the sandbox's empty CNI result files, which a power loss can leave behind",
+      );
       await call();
     }
   }
@@ -377,7 +380,7 @@ class CriRuntime implements Runtime {
     } catch (error) {
       const id = strayTaskOf(error);
       if (id === undefined) throw error;
-      this.#logger.warn({ id }, 'killing a task left by an interrupted container start');
+      this.#logger.warn({ id }, 'killing a containerd task left by an interrupted container start');
       await this.#gone(this.#call('EndTask', KILL_TIMEOUT_MS, (deadline) => endTask(this.#socket, id, deadline)));
       await this.#gone(call());
     }

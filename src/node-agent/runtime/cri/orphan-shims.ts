@@ -49,7 +49,7 @@ export class OrphanShims {
     let ended = 0;
     for (const { pid, id } of orphans) {
       if (!this.#suspects.has(pid)) continue;
-      this.#logger.warn({ pid, id }, 'killing a shim that has no container');
+      this.#logger.warn({ pid, id }, 'killing a containerd shim that has no container');
       try {
         process.kill(pid, 'SIGKILL');
         ended++;

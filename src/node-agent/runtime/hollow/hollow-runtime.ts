@@ -84,7 +84,7 @@ class InMemoryRuntime implements HollowRuntime {
 
   async status(): Promise<RuntimeStatus> {
     const networkReady = this.#range !== undefined;
-    return { ready: true, networkReady, message: networkReady ? '' : 'the node has no pod range yet' };
+    return { ready: true, networkReady, message: networkReady ? '' : 'the node has no pod CIDR yet' };
   }
 
   async list(podUid?: string): Promise<Listing> {
@@ -203,7 +203,7 @@ class InMemoryRuntime implements HollowRuntime {
   }
 
   async execSync(): Promise<ExecResult> {
-    throw new RuntimeError('failed', 'a hollow node runs no processes');
+    throw new RuntimeError('failed', 'cannot run the command: a hollow node only simulates containers');
   }
 
   async imageStatus(image: string): Promise<{ id: string }> {
@@ -267,20 +267,20 @@ class InMemoryRuntime implements HollowRuntime {
 
   #container(id: string): RuntimeContainer {
     const container = this.#find(id);
-    if (!container) throw new RuntimeError('not-found', `container ${id} is gone`);
+    if (!container) throw new RuntimeError('not-found', `container ${id} no longer exists`);
     return container;
   }
 
   #sandbox(id: string): HollowSandbox {
     const sandbox = this.#pods.get(this.#podOf.get(id) ?? '')?.sandboxes.get(id);
-    if (!sandbox) throw new RuntimeError('not-found', `sandbox ${id} is gone`);
+    if (!sandbox) throw new RuntimeError('not-found', `sandbox ${id} no longer exists`);
     return sandbox;
   }
 
   /** Allocates round-robin through the range, so that an address is not reused immediately. */
   #allocateIp(): string {
     const range = this.#range;
-    if (!range) throw new RuntimeError('failed', 'the node has no pod range yet');
+    if (!range) throw new RuntimeError('failed', 'the node has no pod CIDR yet');
     const usable = range.size - 3;
     for (let tries = 0; tries < usable; tries++) {
       const value = range.base + 2 + (this.#nextIp++ % usable);
