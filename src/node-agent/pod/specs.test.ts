@@ -46,7 +46,7 @@ describe('sandboxSpec', () => {
   it.each([
     ['ClusterFirst', {}, { servers: ['10.96.0.10'], options: ['ndots:5'] }],
     ['Default', { dnsPolicy: 'Default' }, hostDns],
-    ['ClusterFirst in the network of the host', { hostNetwork: true }, hostDns],
+    ['ClusterFirst with hostNetwork', { hostNetwork: true }, hostDns],
     [
       'None',
       { dnsPolicy: 'None', dnsConfig: { nameservers: ['192.0.2.1'] } },

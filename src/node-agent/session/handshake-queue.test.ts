@@ -24,5 +24,7 @@ it('the handshake queue keeps nodes waiting while handshakes succeed, and reject
   }
   expect([running.length, failures]).toEqual([HANDSHAKES_AT_ONCE, []]);
   await pass();
-  expect(failures).toEqual(Array(2).fill('too many nodes of this process are connecting to master:6444'));
+  expect(failures).toEqual(
+    Array(2).fill('timed out waiting to connect to master:6444: too many nodes in this process are connecting to it'),
+  );
 });

@@ -92,7 +92,7 @@ it('reach fails after its timeout or when aborted, but not when only this proces
   const silent = await silentListener();
   const nobody = reach(silent, REACH_TIMEOUT_MS, clock, signal);
   clock.advance(REACH_TIMEOUT_MS);
-  await expect(nobody).rejects.toThrow(`${silent} does not answer within 2000 ms`);
+  await expect(nobody).rejects.toThrow(`connection to ${silent} timed out after 2000 ms`);
   // Blocks this process, so that the connection is ready before the timer fires. As with real timers, the timer runs
   // before I/O is polled.
   await new Promise((resolve) => setImmediate(resolve));

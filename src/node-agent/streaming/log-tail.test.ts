@@ -7,10 +7,15 @@ import { findTailOffset } from './log-tail.ts';
 const line = (tag: 'F' | 'P', text: string) => `2026-01-01T00:00:00.000000000Z stdout ${tag} ${text}\n`;
 
 test.each([
-  ['an unfinished last line is a line', [line('F', 'one'), line('P', 'two')], 1, 1],
-  ['and so are its parts together', [line('F', 'one'), line('P', 'tw'), line('P', 'o')], 1, 1],
-  ['it comes before the ones above it', [line('F', 'one'), line('F', 'two'), line('P', 'three')], 2, 1],
-  ['parts of a whole line count once', [line('F', 'one'), line('P', 'tw'), line('F', 'o')], 1, 1],
+  ['a partial last line counts as a line', [line('F', 'one'), line('P', 'two')], 1, 1],
+  ['several partial lines at the end count as one line', [line('F', 'one'), line('P', 'tw'), line('P', 'o')], 1, 1],
+  [
+    'a partial last line counts toward the requested number',
+    [line('F', 'one'), line('F', 'two'), line('P', 'three')],
+    2,
+    1,
+  ],
+  ['the parts of a complete line count as one line', [line('F', 'one'), line('P', 'tw'), line('F', 'o')], 1, 1],
 ])('findTailOffset: %s', async (_, lines, wanted, first) => {
   const folder = await mkdtemp(join(tmpdir(), 'log-tail-'));
   const text = lines.join('');
