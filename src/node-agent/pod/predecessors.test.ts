@@ -63,8 +63,8 @@ test.each([
     const replace = () => {
       if (name !== 'db') master.remove(old);
       master.set(podOf(name, 'new', 'data'));
-      // An old pod whose spec is lost may use any claim in its namespace, so after an agent restart the unrelated pod is
-      // put in another namespace.
+      // An old pod whose spec is lost may use any claim in its namespace, so after an agent restart the unrelated pod
+      // is put in another namespace.
       const unrelated = podOf('unrelated', 'unrelated', 'other');
       master.set(course === 'runs' ? unrelated : { ...unrelated, metadata: { ...unrelated.metadata, namespace: 'b' } });
     };
