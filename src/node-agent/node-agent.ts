@@ -1,4 +1,7 @@
-/** One node, with its session, pods and status. A process runs one real node or many hollow ones. */
+/**
+ * The agent of one node: its session with the masters, its pods and its status. A process runs one real node or many
+ * hollow ones.
+ */
 
 import { randomInt } from 'node:crypto';
 import { uptime } from 'node:os';

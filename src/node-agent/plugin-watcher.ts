@@ -78,7 +78,7 @@ export class PluginWatcher<P extends RegisteredPlugin> {
     for (const name of [...this.#entries.keys()]) this.#forget(name);
   }
 
-  /** Returns the registered plugins, oldest first. */
+  /** Returns the registered plugins, in the order in which their sockets were found. */
   plugins(): P[] {
     return [...this.#entries.values()].flatMap(({ plugin }) => plugin ?? []);
   }

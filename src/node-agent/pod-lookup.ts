@@ -10,7 +10,7 @@ export interface ContainerTarget {
   readonly container: string;
   readonly kind: 'init' | 'regular' | 'ephemeral';
   readonly state: LookupState;
-  /** Why it is waiting (`ContainerCreating`, `CrashLoopBackOff`, ...); only with state `waiting`. */
+  /** Why the container is waiting (`ContainerCreating`, `CrashLoopBackOff`, ...); only with state `waiting`. */
   readonly waitingReason?: string;
   /** The runtime's ID of the newest container attempt, without `containerd://`. Unset if none was created yet. */
   readonly containerId?: string;

@@ -1,6 +1,7 @@
 /**
- * Watches for node pressure, and evicts pods one at a time until it is relieved. Unused images are reclaimed first.
- * After an eviction the manager waits for the pod to terminate, because its resources are freed only then.
+ * Watches for node pressure, and evicts pods one at a time until it is relieved. Under disk pressure, unused images are
+ * removed first. After an eviction the manager waits for the pod to terminate, because its resources are freed only
+ * then.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';

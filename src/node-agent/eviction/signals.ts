@@ -3,7 +3,10 @@ import { fileSystemUsage } from '../stats/disk-usage.ts';
 import { readMachineMemory, readProcesses } from '../stats/proc.ts';
 import type { Signal } from './thresholds.ts';
 
-/** `imagePath` is a path on the image file system, if that differs from the one of `dataDir`. It need not exist. */
+/**
+ * `imagePath` is a path on the image file system. If it is undefined or cannot be read, the `imagefs` signals are
+ * omitted.
+ */
 export async function readSignals(dataDir: string, imagePath: string | undefined): Promise<Signal[]> {
   const [memory, disk, processes] = await Promise.all([readMachineMemory(), fileSystemUsage(dataDir), readProcesses()]);
   const images = imagePath === undefined ? undefined : await fileSystemUsage(imagePath).catch(() => undefined);

@@ -83,7 +83,7 @@ export function thresholdOf(text: string, capacity: number): number {
 /** A condition stays set for this long after its cause has cleared, so that it does not flap. */
 export const DEFAULT_HOLD_MS = 300_000;
 
-/** The last time at which a threshold for each condition was crossed. */
+/** For each pressure condition, the last time at which one of its thresholds was found crossed. */
 export type LastCaused = Readonly<Record<keyof Pressure, number | undefined>>;
 
 export const NEVER_CAUSED: LastCaused = { memoryPressure: undefined, diskPressure: undefined, pidPressure: undefined };

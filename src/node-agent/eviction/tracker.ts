@@ -15,14 +15,14 @@ export type BySignal<T> = Readonly<Partial<Record<SignalName, T>>>;
 
 /** Amounts are quantities or percentages: `memory.available: 100Mi`, `nodefs.available: 10%`. */
 export interface EvictionSettings {
-  /** Signals that are not listed are not checked. */
+  /** Signals that are not listed have no hard threshold. If the whole field is absent, `DEFAULT_THRESHOLDS` apply. */
   readonly evictionHard?: BySignal<string>;
   readonly evictionSoft?: BySignal<string>;
   /** How long a soft threshold must stay crossed before pods are evicted. */
   readonly evictionSoftGracePeriodSeconds?: BySignal<number>;
   /** Caps a pod's own grace period in a soft eviction. Absent: no cap. */
   readonly evictionMaxPodGracePeriodSeconds?: number;
-  /** A crossed threshold stays crossed until this much more is available. */
+  /** A crossed threshold stays crossed until the available amount exceeds it by at least this much. */
   readonly evictionMinimumReclaim?: BySignal<string>;
 }
 

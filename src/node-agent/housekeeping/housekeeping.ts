@@ -1,4 +1,6 @@
-/** The node's periodic maintenance: rotates logs, collects unused images, and evicts pods under node pressure. */
+/**
+ * The node's periodic maintenance, such as rotating logs, removing unused images and evicting pods under node pressure.
+ */
 import type { ContainerImage } from '../../api/generated/types/core-v1.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { normalizeReference } from '../../lib/image-reference.ts';
@@ -138,8 +140,8 @@ export class Housekeeping {
   }
 
   /**
-   * Runs one round. Rounds never overlap, so a hung runtime blocks only housekeeping. Failed steps are retried in the
-   * next round.
+   * Runs one round, unless one is in progress or began less than 5 s ago, so calls do not pile up on a hung runtime.
+   * Failed steps are retried in a later round.
    */
   async look(): Promise<void> {
     const nowMs = this.#options.clock.monotonicMs();

@@ -1,7 +1,6 @@
 /**
- * Selects the images to remove when disk space is low: unused ones, least recently used first. Pure.
- *
- * Manually loaded images and the sandbox image are kept, because there may be no registry to pull them from.
+ * Selects the images to remove: unused ones, least recently used first. Pure. Images that the agent did not pull,
+ * pinned images and images built on the node are kept, because there may be no registry to pull them from.
  */
 import type { RuntimeImage } from '../runtime/runtime.ts';
 
@@ -14,7 +13,7 @@ export interface ImageCollectionInput {
   readonly nowMs: number;
   readonly bytesToFree: number;
   readonly wasPulled: (id: string) => boolean;
-  /** Images used or first seen more recently are kept, because a pod may be about to use them. */
+  /** Images used or first seen within this time are kept, because a pod may be about to use them. */
   readonly minAgeMs: number;
 }
 

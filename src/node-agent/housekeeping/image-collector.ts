@@ -1,6 +1,6 @@
 /**
- * Removes unused images when disk usage crosses the high threshold. Before pods are evicted for disk pressure, it
- * removes all collectable images.
+ * Removes unused images when disk usage crosses the high threshold, or when they reach the maximum age. Before pods are
+ * evicted for disk pressure, it removes all collectable images.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -48,8 +48,8 @@ export class ImageCollector {
   }
 
   /**
-   * Lists the images, and removes unused ones that exceed the maximum age or are needed to free disk space. @throws
-   * RuntimeError
+   * Lists the images, and removes unused ones that exceed the maximum age, and as many more as the disk usage requires.
+   * @throws RuntimeError
    */
   async look(): Promise<void> {
     const { runtime, highPercent, lowPercent, maxAgeSeconds } = this.#options;

@@ -11,7 +11,7 @@ import type { Runtime } from '../runtime/runtime.ts';
 import type { PodStorage } from '../volumes/pod-storage.ts';
 import { type KeptLogs, type RotationLimits, rotateLog } from './log-rotation.ts';
 
-/** A log that has reached this multiple of its limit since the last check counts as a flood. */
+/** A log that has grown beyond this multiple of its limit since the last check counts as a flood. */
 const FLOOD_FACTOR = 2;
 const FLOOD_INTERVAL_MS = 1_000;
 

@@ -1,6 +1,6 @@
 /**
- * Reports pods that reach their process limit, because the resulting fork errors do not mention the limit. A pod is
- * reported again only after its process count has dropped.
+ * Reports pods that are at or near their process limit, because the resulting fork errors do not mention the limit. A
+ * pod is reported again only after its process count has dropped below 90 % of the limit.
  */
 import type { PodCgroups } from '../cgroups/cgroups.ts';
 import type { WantedPod } from '../pod/types.ts';

@@ -84,7 +84,7 @@ export class ImageRecords {
     return this.#pulled.has(id);
   }
 
-  /** Records the intent to pull. Resolves once it is on disk, or the write has failed. */
+  /** Records the intent to pull. Resolves once the record is on disk, or the write has failed. */
   async begin(image: string): Promise<void> {
     const name = normalizeReference(image);
     this.#pulling.set(name, (this.#pulling.get(name) ?? 0) + 1);
@@ -139,7 +139,7 @@ export class ImageRecords {
     await this.#save();
   }
 
-  /** Forgets images that were not on the node at `listedAtMs`. */
+  /** Forgets images that were pulled before `listedAtMs` but are not in `ids`, the listing taken at that time. */
   keepOnly(ids: ReadonlySet<string>, listedAtMs: number): void {
     const gone = [...this.#pulled].filter(([id, { atMs }]) => atMs < listedAtMs && !ids.has(id));
     if (gone.length === 0) return;

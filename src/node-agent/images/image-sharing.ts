@@ -10,7 +10,9 @@ import type { RegistryAnswer } from './registry-answer.ts';
 
 const CALL_TIMEOUT_MS = 5_000;
 const RETRY_MS = 1_000;
-/** Every pod may use the images that the pull-through cache's account can access. */
+/**
+ * Every pod may use the images that the pull-through cache's account can access, so cached images need no verification.
+ */
 const forAll = { everyPod: true } as const;
 
 export class NodeImages {

@@ -1,6 +1,6 @@
 /**
- * Lists the regular files of a tar archive by position, so that large blobs are read in place and never held in memory.
- * tar-stream parses the headers. Sparse files are not supported.
+ * Lists the regular files and links of a tar archive with their offsets, so that large blobs are read in place and
+ * never held in memory. tar-stream parses the headers. Sparse files are not supported.
  */
 
 import type { FileHandle } from 'node:fs/promises';

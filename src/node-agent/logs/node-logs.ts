@@ -25,7 +25,7 @@ import { tenantRoute } from './tenant-route.ts';
 import type { KnownNetwork } from './tenant-rules.ts';
 
 export interface LogSettings {
-  /** The maximum total size of the files that are kept because a pipeline has not sent them. Default 2 GiB. */
+  /** The maximum total size of the log files that are kept because a pipeline has not sent them. Default 2 GiB. */
   readonly unsentLogMaxBytes?: number;
   /** How long the logs of removed pods stay readable. Default one hour. */
   readonly removedPodLogSeconds?: number;

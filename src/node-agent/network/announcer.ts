@@ -55,7 +55,10 @@ export function heldAddresses(services: Iterable<Service>, nodeName: string): st
     .sort();
 }
 
-/** Whether a line of `ip monitor` reports only an address with a limited lifetime, as each renewal does. */
+/**
+ * Whether a line of `ip monitor` is about an address with the flags `deprecated` and `dynamic`, as each renewal of a
+ * load balancer address is.
+ */
 export function isLentAddress(line: string): boolean {
   return /^\d+: .* deprecated dynamic /.test(line);
 }

@@ -23,7 +23,10 @@ interface LinkAddresses {
   readonly addr_info?: readonly { readonly local?: string; readonly dynamic?: boolean }[];
 }
 
-/** Adds the missing addresses, and returns those that need renewal. @throws Error with the output of `ip` */
+/**
+ * Adds or renews the addresses, and returns those that have a lifetime and so need further renewals. @throws Error with
+ * the output of `ip`
+ */
 export async function takeDnsAddresses(addresses: readonly string[]): Promise<string[]> {
   const [found] = await ipJson<LinkAddresses>('address', 'show', 'dev', link);
   const present = new Map(found?.addr_info?.map(({ local, dynamic = false }) => [local, dynamic]));

@@ -11,8 +11,9 @@ interface Settings {
 }
 
 /**
- * Returns the upstream servers and stub domains. Omits the cluster's own DNS addresses, which would cause a loop.
- * @throws Error for an invalid address
+ * Returns the upstream servers and stub domains, with at most 15 servers per list. Omits the cluster's own DNS
+ * addresses, which would cause a loop.
+ * @throws Error for an invalid address in `settings`
  */
 export function dnsServers(settings: Settings, nameservers: readonly string[], own: readonly string[]) {
   const parse = (all: readonly string[]) =>

@@ -81,7 +81,7 @@ export function monitorIp(
       if (stopped) return;
       cancel = options.clock.setTimer(monitorPauseMs, start);
     });
-    // Covers the changes made while the monitor was not running.
+    // Makes the caller check for changes that it missed while the monitor was not running.
     child.once('spawn', () => onLine(undefined));
   };
   start();

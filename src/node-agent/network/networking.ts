@@ -39,7 +39,10 @@ const settleMs = 50;
 const tableCheckMs = 2_000;
 /** The interval at which the host's resolvers and forwarding sysctls are checked. */
 const hostCheckMs = 5_000;
-/** Opened in the host firewall, because a master on the same host sees the pods' own source addresses. */
+/**
+ * The API server's port. It is opened in the host firewall, because pod traffic to a master on the same host arrives
+ * from the pods' own addresses.
+ */
 const apiPort = 6443;
 
 export interface NetworkingOptions {

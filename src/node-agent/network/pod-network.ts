@@ -2,9 +2,8 @@
  * Reconciles the node's pod network with the plan, in the agent's network namespace, and repairs it after external
  * changes. Reconciliations run one at a time, each with the latest plan. containerd notices a changed CNI configuration
  * on its own.
- *
- * If a third-party CNI configuration exists, the pod network is left to that plugin. The exception is a cluster that
- * encrypts pod traffic, which another plugin would carry unencrypted.
+ *  If a third-party CNI configuration exists or `podNetwork` is false, the pod network is left to another plugin. The
+ *  exception is a cluster that encrypts pod traffic, which another plugin would carry unencrypted.
  */
 
 import { type FSWatcher, readFileSync, watch } from 'node:fs';
@@ -40,8 +39,8 @@ import { type IpLink, ip, ipBatch, ipJson } from './ip.ts';
 
 const configName = '10-trimast.conflist';
 /**
- * The delay before a failed reconciliation is retried. Brief failures are normal, because a device that is being
- * deleted is still listed while its routes are removed.
+ * The delay before the first retry of a failed reconciliation. Brief failures are normal, because a device that is
+ * being deleted is still listed while its routes are removed.
  */
 const retryMs = 300;
 const maxRetryMs = 5_000;

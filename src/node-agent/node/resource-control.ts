@@ -13,7 +13,7 @@ export interface ResourceControlOptions {
   readonly machine: Machine;
   readonly cgroupParent: string;
   readonly podPidsLimit: number;
-  /** Holds the assignments of the static CPU policy. */
+  /** The file that stores the CPU assignments of the static CPU policy. */
   readonly cpusFile: string;
   readonly logger: Logger;
 }

@@ -179,8 +179,8 @@ function portsClash(a: ContainerPort, b: ContainerPort): boolean {
 }
 
 /**
- * Under memory pressure, only BestEffort pods without the toleration are rejected. Under disk or PID pressure, all pods
- * are. Critical pods are always admitted.
+ * Under memory pressure alone, only BestEffort pods that do not tolerate the memory-pressure taint are rejected. Under
+ * disk or PID pressure, all pods are. Critical and static pods pass this check.
  */
 function checkPressure(pod: WantedPod, { pressure }: NodeCapacity): Rejection | undefined {
   if (!pressure || isCritical(pod)) return undefined;

@@ -34,7 +34,7 @@ export class CurrentPod {
     return this.wanted.metadata.uid;
   }
 
-  /** The pod with its allocated resources. */
+  /** The pod with its allocated resources in place of those in its spec. */
   get given(): WantedPod {
     return this.resources.given(this.wanted);
   }

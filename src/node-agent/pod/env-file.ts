@@ -4,7 +4,10 @@
  * shell. Pure.
  */
 
-/** Returns the value of `key`, or undefined if it is unset or empty. @throws Error that names the invalid line */
+/**
+ * Returns the value of `key`, or undefined if it is unset or empty. @throws Error that names the first invalid line,
+ * unless `key` is found before it
+ */
 export function envFileValue(text: string, key: string): string | undefined {
   const lines = text.split('\n').map((line) => line.replace(/\r$/, ''));
   for (let i = 0; i < lines.length; i++) {

@@ -60,7 +60,10 @@ function mapText(map: Record<string, string> | undefined): string {
     .join('\n');
 }
 
-/** A container's request or limit, divided by the divisor and rounded up. @throws Error for an unknown resource. */
+/**
+ * Returns a container's request or limit, divided by the divisor and rounded up. @throws Error for an unknown
+ * container, or a resource that is not under `limits` or `requests`.
+ */
 export function resourceValue(
   selector: ResourceFieldSelector,
   ownContainer: string | undefined,

@@ -73,8 +73,8 @@ function swapLimit({ memoryLimitBytes }: ContainerResources, pod: WantedPod, con
 
 /**
  * Returns the container's swap in bytes. Under LimitedSwap, a Burstable container's share of swap equals its memory
- * request's share of the node's memory. Critical pods, and containers whose memory request equals their limit, get
- * none.
+ * request's share of the node's memory. Critical pods, containers whose memory request equals their limit, and all
+ * other QoS classes get none.
  */
 function swapShare(pod: WantedPod, { resources }: Container, policy: NodePolicy): number {
   if (policy.swapBehavior !== 'LimitedSwap' || podQos(pod) !== 'Burstable' || isCritical(pod)) return 0;

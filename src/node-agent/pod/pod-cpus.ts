@@ -46,8 +46,8 @@ export class PodCpus {
   }
 
   /**
-   * Updates the cpusets of running containers. Returns false if it must be retried; it does not throw, because a
-   * failure must not block the pod.
+   * Updates the cpusets of running containers. Returns false if an update failed and must be retried. Does not throw,
+   * because a failure must not block the pod.
    */
   async apply(): Promise<boolean> {
     const manager = this.#manager;

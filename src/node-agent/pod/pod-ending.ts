@@ -18,7 +18,7 @@ export class PodEnding {
     return this.#current;
   }
 
-  /** Updates the state from the Pod object. A shortened grace period takes effect. */
+  /** Updates the state from the Pod object: its deletion, a shortened grace period, or a terminal phase. */
   noteObject(): void {
     const { metadata, status } = this.#pod.wanted;
     if (metadata.deletionTimestamp) {

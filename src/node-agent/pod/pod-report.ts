@@ -17,7 +17,7 @@ export interface Finding {
 export class PodReport {
   readonly #pod: CurrentPod;
   readonly #arrivedMs = performance.now();
-  /** Whether the pod has never run on this node. */
+  /** Whether the pod is in its first start on this node, and has not reached the phase Running yet. */
   #isStarting: boolean;
   #status: PodStatus | undefined;
   #told = '';

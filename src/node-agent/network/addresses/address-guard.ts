@@ -49,8 +49,8 @@ const foreignMs = 2_000;
 /** DEFEND_INTERVAL of RFC 5227: an address is defended at most once in this time, to avoid an endless exchange. */
 const defendMs = 10_000;
 /**
- * An address that was released as a precaution is probed at this interval, and reclaimed after `quietLooks` probes
- * without a conflict.
+ * An address that was released as a precaution is probed at this interval. It is reclaimed after `quietLooks` probes
+ * without a conflict, or as soon as a node or master confirms the assignment.
  */
 const lookMs = 1_000;
 const quietLooks = 3;
@@ -320,7 +320,10 @@ export class AddressGuard {
     );
   }
 
-  /** Probes the addresses that were released as a precaution, and reclaims those that are still ours. */
+  /**
+   * Probes the addresses that were released as a precaution. Reclaims those that are still ours once a node or master
+   * responds, or the conflict has ceased.
+   */
   async #probeReleased(): Promise<void> {
     const { book, voice, clock, logger, askMasters } = this.#options;
     const { yielded } = book;
