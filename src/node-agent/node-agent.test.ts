@@ -63,7 +63,7 @@ function hollow() {
 const phase = (name: string) => master.podStatus(name)?.phase;
 
 describe('a hollow node', () => {
-  it('becomes ready once it has a pod CIDR, runs pods with IPs from it, and removes them', async () => {
+  it('becomes ready, runs pods with distinct IPs from its pod CIDR, and removes a deleted pod', async () => {
     const agent = await hollow();
     const ready = (status: unknown) => JSON.stringify(status).includes('"type":"Ready","status":"True"');
     await master.until(() => master.updates.some(({ name, object }) => name === 'node-1' && ready(object)));
@@ -169,7 +169,7 @@ describe('static pods', () => {
     master.set({ ...pod, metadata: { ...pod.metadata, uid } });
   };
 
-  it('run without a master, are updated and removed with their manifest, and survive an agent restart', async () => {
+  it('run without a master, and are updated and removed with their manifest after an agent restart', async () => {
     master.stop();
     const runtime = new FakeRuntime(Date.now);
     await write('app:1');
@@ -186,7 +186,7 @@ describe('static pods', () => {
     await until(() => runtime.sandboxes.size === 0);
   });
 
-  it('left by a previous agent are removed before a new pod of the same name starts', async () => {
+  it('whose manifest changed while the agent was down are removed before their replacement starts', async () => {
     master.stop();
     const runtime = new FakeRuntime(Date.now);
     await write('app:1');

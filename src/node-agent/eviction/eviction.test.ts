@@ -52,7 +52,7 @@ describe('shortages', () => {
 });
 
 describe('rankPods', () => {
-  it('ranks pods over their request first, then by priority, then by excess usage', () => {
+  it('ranks pods over their request first, then by priority, then by excess usage, and omits critical pods', () => {
     const pods = [
       usage('within', 100, 200),
       usage('important', 500, 100, 10),
@@ -139,7 +139,7 @@ describe('EvictionManager', () => {
     expect(graces).toEqual([20_000, 1_000]);
   });
 
-  it('reclaims unused disk space first, then evicts one pod at a time and waits for each', async () => {
+  it('removes unused images before each eviction, and evicts no second pod while the first is terminating', async () => {
     const clock = new ManualClock(0);
     const evicted: string[] = [];
     const over = new Set<string>();

@@ -41,7 +41,7 @@ describe('imagesToRemove', () => {
     expect(names({ bytesToFree: 5 })).toEqual(['older']);
   });
 
-  it('keeps images that the agent did not pull, such as the sandbox image', () => {
+  it('keeps images that the agent did not pull', () => {
     expect(names({ wasPulled: (id) => id !== 'older' })).toEqual(['old']);
   });
 
@@ -49,13 +49,13 @@ describe('imagesToRemove', () => {
     expect(names({ images: [image('mine', { tags: ['trimast.local/mine:1'] })], lastUsedMs: new Map() })).toEqual([]);
   });
 
-  it('starts collecting at the high threshold and frees space down to the low threshold', () => {
+  it('bytesOver is 0 below the high threshold, and from there on the bytes above the low threshold', () => {
     expect(bytesOver({ capacityBytes: 100, availableBytes: 16 }, 85, 80)).toBe(0);
     expect(bytesOver({ capacityBytes: 100, availableBytes: 15 }, 85, 80)).toBe(5);
   });
 });
 
-it('an image volume counts as use of the image, however its name is spelled', () => {
+it('usedImages includes the images of image volumes, under their normalized names', () => {
   const volumes = ['docker.io/data:1', 'data:2@sha256:00'].map((reference, at) => ({
     name: `v${at}`,
     image: { reference },
@@ -125,7 +125,7 @@ describe('rotateLog', () => {
     expect(gunzipSync(await readFile(join(folder, '0.log.19700101-000003000.gz'))).toString()).toContain('run 3');
   });
 
-  it('keeps unsent files, and leaves their removal to the log shipper', async () => {
+  it('neither compresses nor deletes a file that has not been sent, even beyond maxFiles', async () => {
     const unsent = new Set<string>();
     const kept = {
       isSent: async (path: string) => !unsent.has(path),

@@ -42,7 +42,7 @@ test("reconcile keeps other programs' files and links", async () => {
   expect(readdirSync(directory)).toEqual(['file.log', 'link.log']);
 });
 
-test('each container of a pod with the longest name gets its own link', async () => {
+test('a pod name of maximum length is truncated in link names, so that each container ID gets its own link', async () => {
   const { directory, write, links } = setUp();
   await links.reconcile(['a1', 'b2'].map((id) => write(id, 'p'.repeat(253))));
   expect(readdirSync(directory)).toEqual(['a1', 'b2'].map((id) => `${'p'.repeat(238)}_shop_main-${id}.log`));

@@ -67,7 +67,7 @@ it('returns no credentials if the provider fails, is missing or prints an invali
   expect(await (await start()).credentials('r.example/app')).toEqual([]);
 });
 
-it('names the invalid field of a configuration', () => {
+it('the error for an invalid configuration names the invalid field', () => {
   expect(() => parseProviderConfig('providers: []')).toThrow('it has kind "" and apiVersion ""');
   expect(() => parseProviderConfig('kind: Pod')).toThrow('must be CredentialProviderConfig');
   expect(() => parseProviderConfig(config.replace('name: login', 'name: ../login'))).toThrow('providers[0].name');
@@ -77,7 +77,7 @@ it('names the invalid field of a configuration', () => {
   );
 });
 
-it('reads durations as Go writes them', () => {
+it('parses Go durations, and rejects malformed and negative ones', () => {
   expect(['0', '1h30m', '1.5s', '10m0s', '100ms'].map(parseDuration)).toEqual([0, 5_400_000, 1_500, 600_000, 100]);
   expect(['', '5', '-1s', 'soon'].map(parseDuration)).toEqual([undefined, undefined, undefined, undefined]);
 });

@@ -46,7 +46,7 @@ function ofType(header: Uint8Array, type: string): Buffer {
 const hello: TarEntry = { kind: 'file', name: 'hello', data: Buffer.from('hello') };
 
 describe('tar', () => {
-  it('reads back what it wrote', async () => {
+  it('lists the files and links that writeTar wrote, with their sizes and targets, but no directories', async () => {
     const path = join(folder, 'x.tar');
     await writeFile(
       path,
@@ -87,7 +87,7 @@ describe('tar', () => {
 });
 
 describe('openImageArchive', () => {
-  it('finds image and blobs of an OCI archive, children first, with garbage collection labels', async () => {
+  it('finds the image and blobs of an OCI archive, children first, with garbage collection labels', async () => {
     const archive = await openArchive('oci.tar', buildImage({ reference: 'a.example/b:1', files: [hello] }));
     expect(archive.images.map((image) => image.names)).toEqual([['a.example/b:1']]);
     const last = archive.blobs.at(-1)!;
@@ -122,7 +122,7 @@ describe('openImageArchive', () => {
     await archive.close();
   });
 
-  it('names the blob that is missing', async () => {
+  it('rejects an archive that lacks a blob listed in index.json, and names the blob', async () => {
     const digest = `sha256:${'0'.repeat(64)}`;
     const index = { manifests: [{ mediaType: 'application/vnd.oci.image.manifest.v1+json', digest, size: 1 }] };
     const data = writeTar([{ kind: 'file', name: 'index.json', data: Buffer.from(JSON.stringify(index)) }]);

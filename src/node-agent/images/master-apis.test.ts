@@ -10,12 +10,12 @@ const slice = (published?: string): EndpointSlice => ({
   ports: [{ port: 6443 }],
 });
 
-test('combines the hosts recorded at join time with the currently published hosts', () => {
+test("combines the masters' addresses, the hosts recorded at join time and the published hosts, without duplicates", () => {
   const hosts = registryHosts(['10.0.0.1:6443'], slice('10.0.0.9:6443,api.example:6443,10.0.0.2:6443'));
   expect(hosts).toEqual(['10.0.0.2:6443', '10.0.0.1:6443', '10.0.0.9:6443', 'api.example:6443']);
 });
 
-test("falls back to the masters' addresses if the leader publishes no hosts", () => {
+test("uses only the masters' addresses or the recorded hosts if no hosts are published", () => {
   expect(registryHosts(undefined, slice())).toEqual(['10.0.0.2:6443']);
   expect(registryHosts(['10.0.0.1:6443'], undefined)).toEqual(['10.0.0.1:6443']);
 });

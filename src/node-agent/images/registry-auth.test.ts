@@ -8,7 +8,7 @@ const auths = (image: string, secrets: Parameters<typeof secretCredentials>[1]) 
   secretCredentials(image, secrets).map(({ auth }) => auth);
 
 describe('secretCredentials', () => {
-  it('finds the credentials of the registry of an image', () => {
+  it("finds the credentials for an image's registry in both secret formats, and skips a malformed secret", () => {
     const secrets = [
       { data: { '.dockerconfigjson': encode('not json') } },
       modern({
@@ -23,7 +23,7 @@ describe('secretCredentials', () => {
     expect(auths('other.example/app', secrets)).toEqual([]);
   });
 
-  it('returns all matching credentials, most specific first, each with its secret', () => {
+  it('returns all matching credentials, most specific first, and names the source secret', () => {
     const entries = { '*.example': 'any', 'r.example/team': 'team', 'r.example': 'host', 'r.example/other': 'other' };
     const secret = {
       metadata: { namespace: 'default', name: 'pull', uid: 'u1' },

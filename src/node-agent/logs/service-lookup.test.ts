@@ -40,7 +40,7 @@ test('resolves Services, and the hosts of headless Services', async () => {
   expect(await find('f-1.fluentd.logs.svc')).toEqual(['10.0.0.2']);
 });
 
-test('fails with ENOTFOUND for an unknown Service, and passes other names to the system resolver', async () => {
+test('fails with ENOTFOUND for an unknown Service or headless host, and passes other names to the system resolver', async () => {
   await expect(find('loki.other.svc')).rejects.toMatchObject({ code: 'ENOTFOUND' });
   await expect(find('f-2.fluentd.logs.svc')).rejects.toMatchObject({ code: 'ENOTFOUND' });
   expect(await find('localhost', 4)).toEqual(['127.0.0.1']);

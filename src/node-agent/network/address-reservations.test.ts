@@ -25,7 +25,7 @@ it('restores the reservations of running pods once when the directory is missing
   await rm(folder, { recursive: true });
 });
 
-it('releases the reservations that a power cut left empty, and no others', async () => {
+it('removes empty reservation files, as left by a power cut, and keeps the other files', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'address-reservations-'));
   await mkdir(join(folder, 'trimast'));
   for (const [name, text] of Object.entries({ '10.0.0.7': '', 'fd00::7': '', '10.0.0.8': 'a\r\neth0', lock: '' }))

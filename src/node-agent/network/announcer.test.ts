@@ -26,7 +26,7 @@ it('heldAddresses returns the load balancer addresses assigned to this node', ()
   expect(heldAddresses(services, 'n1')).toEqual(['192.0.2.1', '192.0.2.2']);
 });
 
-it('holds the assigned addresses even if one fails, and releases those that an earlier version left', async () => {
+it('adds the assigned addresses even if one fails, removes those that an earlier version left, and reports a link that is down', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'trimast-announcer-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = join(folder, 'announced.json');

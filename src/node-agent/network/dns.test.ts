@@ -18,9 +18,12 @@ describe('upstream servers', () => {
     ]);
   });
 
-  it.each(['dns.example', '192.0.2.1:0', '192.0.2.1:99999', '', '[192.0.2.1'])('"%s" is refused', (text) => {
-    expect(() => parseServer(text)).toThrow(`DNS server "${text}"`);
-  });
+  it.each(['dns.example', '192.0.2.1:0', '192.0.2.1:99999', '', '[192.0.2.1'])(
+    'the address "%s" is rejected',
+    (text) => {
+      expect(() => parseServer(text)).toThrow(`DNS server "${text}"`);
+    },
+  );
 });
 
 it('the DNS rules bypass conntrack, and drop ICMP errors and TCP resets from the DNS addresses', () => {

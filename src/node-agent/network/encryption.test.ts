@@ -27,7 +27,7 @@ test.each([
   expect(encryption.isOn).toBe(isOn);
 });
 
-test('the agent can stop while the kernel has not yet accepted the nftables guard table', async () => {
+test('stop ends an apply that is still waiting for the kernel to accept the nftables guard table', async () => {
   const never = new Promise<void>(() => {});
   const nftables = { set: () => never } as Partial<Nftables>;
   const options = { keyDir: '/nonexistent', view: new NetworkView(), live: never, nftables };

@@ -167,7 +167,7 @@ it.each([
   expect((await master.call(5)).request.resumeRevision).toBe(6n);
 });
 
-it('saves a pod-scoped view so that this version can resume from it, but an older agent cannot', async () => {
+it('saves a pod-scoped view with the unresumable revision 1 for older agents, and itself resumes from the real revision', async () => {
   const master = await fakeMaster();
   const { view, feed, until } = startFeed([master.address]);
   (await master.call(1)).write({ full: true, podsScoped: true, changes: [peerChange], revision: 3n });

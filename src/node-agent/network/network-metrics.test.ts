@@ -3,7 +3,7 @@ import { droppedPackets } from '../../network/policies/drops.ts';
 import { NetworkView } from '../../network/view.ts';
 import { NetworkMetrics } from './network-metrics.ts';
 
-it('exports metrics for Services, policies, DNS and dropped packets', async () => {
+it('exports metrics for Services, policies, DNS, dropped packets and BGP', async () => {
   const view = new NetworkView();
   const metrics = new NetworkMetrics({
     view,

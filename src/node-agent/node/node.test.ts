@@ -14,7 +14,7 @@ describe('nodeStatus', () => {
   };
   const health = { notReady: undefined, memoryPressure: false, diskPressure: false, pidPressure: false };
 
-  it('reports addresses, capacity and conditions', () => {
+  it('reports capacity and conditions, and nodeObject adds the labels', () => {
     const status = nodeStatus(identity, health, undefined, 1_000);
     expect(status.capacity).toMatchObject({ cpu: '32', pods: '110' });
     expect(status.conditions?.map(({ type, status: value }) => `${type}=${value}`)).toEqual([

@@ -59,7 +59,7 @@ describe('allocation', () => {
   const small = amounts('100m', '100');
   const large = amounts('200m', '200');
 
-  it('stays at the reported resources until a resize is granted', () => {
+  it("stays at the resources in the pod's status when the spec requests a resize", () => {
     const status = {
       name: 'app',
       containerID: 'containerd://1',

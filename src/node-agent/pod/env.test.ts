@@ -22,7 +22,7 @@ function env(container: Parameters<typeof testContainer>[1], pod = testPod()): R
 }
 
 describe('containerEnv', () => {
-  it('takes envFrom first, with prefix, and lets env replace it', () => {
+  it('imports envFrom with its prefix, and lets env override those variables', () => {
     const result = env({
       envFrom: [{ configMapRef: { name: 'config' } }, { prefix: 'S_', secretRef: { name: 'secret' } }],
       env: [{ name: 'a', value: 'own' }],
@@ -30,7 +30,7 @@ describe('containerEnv', () => {
     expect(result).toEqual({ a: 'own', 'b.c': '2', S_password: 'hush' });
   });
 
-  it('reads keys of ConfigMaps and Secrets', () => {
+  it('reads keys of ConfigMaps and Secrets, and skips an optional Secret that is missing', () => {
     const result = env({
       env: [
         { name: 'A', valueFrom: { configMapKeyRef: { name: 'config', key: 'a' } } },
@@ -51,7 +51,7 @@ describe('containerEnv', () => {
       "couldn't find key x in secret secret",
     ],
     [{ envFrom: [{ secretRef: { name: 'nope' } }] }, 'secret "nope" not found'],
-  ])('names what is missing: %j', (container, message) => {
+  ])('throws an error that names the missing object or key: %j', (container, message) => {
     expect(() => env(container)).toThrow(message);
   });
 
@@ -166,7 +166,7 @@ describe('serviceEnv', () => {
 describe('envFileValue', () => {
   const text = "# comment\n\n  A='1' # one\nB='two\nlines'\nC= 'none'\nD='x'\n";
 
-  it('reads quoted values as they are', () => {
+  it('reads quoted values literally, and returns undefined for an empty or missing variable', () => {
     expect(['A', 'B', 'C', 'D', 'E'].map((key) => envFileValue(text, key))).toEqual([
       '1',
       'two\nlines',
@@ -180,7 +180,7 @@ describe('envFileValue', () => {
     expect(() => envFileValue(line, 'A')).toThrow('line 1');
   });
 
-  it('provides the value for a fileKeyRef', () => {
+  it('provides the value for a fileKeyRef, which fails if the key or file is missing', () => {
     const fileKeyRef = { volumeName: 'v', path: 'vars', key: 'A' };
     const container = testContainer('app', { env: [{ name: 'X', valueFrom: { fileKeyRef } }] });
     const read = (content: string | undefined) =>

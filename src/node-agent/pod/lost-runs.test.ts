@@ -11,7 +11,7 @@ const status = (state: ContainerStatus['state']) => ({
 });
 const running = status({ running: { startedAt: '2026-01-01T00:00:00Z' } });
 
-test('a container that the runtime has lost counts as exited, and is not restarted against its policy', () => {
+test('a container that the runtime has lost counts as exited, and is not restarted under restartPolicy Never', () => {
   const pod = testPod({ restartPolicy: 'Never' });
   const [lost] = lostRuns(pod, running, []);
   expect(lost).toMatchObject({ id: 'x', state: 'exited', exitCode: 137, reason: 'ContainerStatusUnknown' });

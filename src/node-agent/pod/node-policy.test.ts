@@ -48,7 +48,7 @@ describe('swap', () => {
     expect(linuxResources(specOf(own, policy, spec).resources).unified).toEqual({ 'memory.swap.max': String(bytes) });
   });
 
-  it('is disabled on cgroup v1, and not configured on a kernel without swap accounting', () => {
+  it('is disabled on cgroup v1 for a container with a memory limit, and not configured on a kernel without swap accounting', () => {
     const on = (hasSwap: boolean) =>
       linuxOf(burstable, { ...limited, cgroups: { isV2: false, hasSwap, hasHugetlb: false } });
     expect(on(true)?.resources?.memorySwapLimitInBytes).toBe(BigInt(3 * gi));
@@ -56,7 +56,7 @@ describe('swap', () => {
   });
 });
 
-it("limits huge pages by the container's limit, then the pod's, and other sizes to 0", () => {
+it("limits huge pages to the container's limit, or else the pod's, and limits other page sizes to 0", () => {
   const pages = (amount: string) => ({ requests: { 'hugepages-2Mi': amount }, limits: { 'hugepages-2Mi': amount } });
   const limits = (mebibytes: number) => [
     { pageSize: '2MB', limit: BigInt(mebibytes * 2 ** 20) },
@@ -69,7 +69,7 @@ it("limits huge pages by the container's limit, then the pod's, and other sizes 
   expect(linuxOf({})?.resources?.hugepageLimits).toEqual([]);
 });
 
-it("passes SELinux options to the runtime: the container's replace the pod's", () => {
+it("passes SELinux options and sysctls to the runtime; a container's SELinux options replace the pod's", () => {
   const securityContext = { seLinuxOptions: { level: 's0:c1,c2', user: 'system_u' } };
   const ofPod = { user: 'system_u', role: '', type: '', level: 's0:c1,c2' };
   const own = { securityContext: { seLinuxOptions: { type: 'spc_t' } } };
@@ -103,7 +103,7 @@ it("keeps the image's named user when only a group is given", () => {
   expect([security?.runAsUsername, security?.runAsUser]).toEqual(['www', undefined]);
 });
 
-it("computes a container's OOM score from its share of the pod-level memory request", () => {
+it("computes a container's OOM score from its share of the pod-level memory request, and gives a node-critical pod -997", () => {
   const containers = [testContainer('app'), testContainer('other')];
   const resources = { requests: { memory: '4Gi' }, limits: { memory: '6Gi' } };
   expect(specOf({}, {}, { containers, resources }).resources.oomScoreAdj).toBe(750);

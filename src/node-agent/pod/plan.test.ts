@@ -138,7 +138,7 @@ describe('plan: init containers', () => {
     expect(next(pod, { containers: [first, ended('other', 0, 600)] })).toMatchObject({ container: { name: 'app' } });
   });
 
-  it('restarts a failed init container, or fails the pod if restartPolicy is Never', () => {
+  it('restarts a failed init container, or stops the sandbox if restartPolicy is Never', () => {
     const failed = { containers: [ended('init', 1, 500)] };
     expect(next(pod, failed)).toMatchObject({
       do: 'start-container',
@@ -155,7 +155,7 @@ describe('plan: init containers', () => {
     expect(next(pod, { containers: [old] })).toMatchObject({ container: { name: 'init' }, attempt: 1 });
   });
 
-  it('keeps a sidecar running, and proceeds once it has started', () => {
+  it('starts regular containers only once a sidecar has started, and stops the sidecar after they complete', () => {
     const withSidecar = testPod({
       initContainers: [testContainer('sidecar', { restartPolicy: 'Always' })],
       restartPolicy: 'Never',
@@ -325,7 +325,7 @@ describe('plan: restart rules of a container', () => {
     expect(next(never(container), { containers: [ended('app', exitCode, 500)] }).do).toBe(step);
   });
 
-  it('fails a pod whose init container never restarts', () => {
+  it('stops the sandbox when an init container with its own restartPolicy Never fails', () => {
     const pod = testPod({ initContainers: [testContainer('init', { restartPolicy: 'Never' })] });
     expect(next(pod, { containers: [ended('init', 1, 500)] }).do).toBe('stop-sandbox');
   });

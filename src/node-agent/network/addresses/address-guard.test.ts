@@ -71,7 +71,7 @@ it('releases the address at once when another node knows a newer assignment', as
   expect(said).toEqual(['tell b a 5', 'hold nothing']);
 });
 
-it('keeps its address against a host outside the cluster, records an event, and defends it only once', async () => {
+it('keeps its address against a host outside the cluster, records an event, and defends the address only once in 10 s', async () => {
   const { guard, book, said, pass } = start({ b: { address, holder: 'a', revision: 5 } });
   for (let i = 0; i < 100; i++) {
     guard.heard(foreign);
@@ -81,7 +81,7 @@ it('keeps its address against a host outside the cluster, records an event, and 
   expect(said.filter((line) => !line.startsWith('tell'))).toEqual([`announce ${address}`, 'AddressInUse']);
 });
 
-it('releases a disputed address while isolated, and reclaims it when another node confirms it', async () => {
+it('releases a disputed address while isolated, and reclaims it when another node confirms the assignment', async () => {
   const { guard, book, said, answers, pass } = start({ b: undefined });
   guard.heard(foreign);
   await pass(600);
