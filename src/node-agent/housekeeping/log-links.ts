@@ -34,7 +34,7 @@ export class LogLinks {
       if ((error as NodeJS.ErrnoException).code === 'EEXIST' && (await exists(log.path))) return;
       this.#logger.warn(
         { err: error, path: log.path },
-        'cannot link the container log; log collectors miss it until a retry succeeds',
+        'cannot create the symlink to the container log; log collectors will not find the log until a retry succeeds',
       );
     }
   }

@@ -128,7 +128,7 @@ async function readProgram(path: string, debianPackage: string): Promise<Buffer>
   try {
     return await readFile(path);
   } catch (cause) {
-    throw new Error(`cannot read "${path}": install the Debian package "${debianPackage}"`, { cause });
+    throw new Error(`cannot read the program "${path}"; on Debian, install the package "${debianPackage}"`, { cause });
   }
 }
 

@@ -40,7 +40,7 @@ export function parseProviderConfig(text: string): CredentialProvider[] {
   const { kind = '', apiVersion = '', providers = [] } = (parseYaml(text).value ?? {}) as ConfigFile;
   if (kind !== KIND || !CONFIG_VERSIONS.includes(apiVersion)) {
     throw new Error(
-      `it has kind "${kind}" and apiVersion "${apiVersion}", but must be ${KIND} of ${CONFIG_VERSIONS[0]}`,
+      `it has kind "${kind}" and apiVersion "${apiVersion}", but the kind must be ${KIND}, and the apiVersion must be one of ${CONFIG_VERSIONS.join(', ')}`,
     );
   }
   if (providers.length === 0) throw new Error('it lists no providers');
@@ -55,7 +55,8 @@ export function parseProviderConfig(text: string): CredentialProvider[] {
     if (provider.tokenAttributes)
       throw new Error(`${where}.tokenAttributes: passing service account tokens to providers is not supported`);
     const defaultCacheMs = parseDuration(provider.defaultCacheDuration ?? '');
-    if (defaultCacheMs === undefined) throw new Error(`${where}.defaultCacheDuration: must be a duration like 10m`);
+    if (defaultCacheMs === undefined)
+      throw new Error(`${where}.defaultCacheDuration: must be set to a non-negative duration, such as 10m`);
     return { name, matchImages, defaultCacheMs, apiVersion: provider.apiVersion!, args, env };
   });
 }

@@ -118,7 +118,7 @@ function parseAnswer(text: string, apiVersion: string): Answer {
   const answer = JSON.parse(text) as Answer;
   if (answer.kind !== 'CredentialProviderResponse' || answer.apiVersion !== apiVersion) {
     throw new Error(
-      `the response has kind "${answer.kind ?? ''}" and apiVersion "${answer.apiVersion ?? ''}", not CredentialProviderResponse of ${apiVersion}`,
+      `the response has kind "${answer.kind ?? ''}" and apiVersion "${answer.apiVersion ?? ''}", but must have kind CredentialProviderResponse and apiVersion ${apiVersion}`,
     );
   }
   return answer;

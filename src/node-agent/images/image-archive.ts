@@ -87,7 +87,8 @@ class ArchiveReader {
     const dockerNames = this.has('manifest.json') ? await this.#dockerNames() : [];
     const images: ArchivedImage[] = [];
     for (const [position, descriptor] of (index.manifests ?? []).entries()) {
-      if (!(await this.#addTree(descriptor))) throw new Error(`blob ${descriptor.digest} of index.json is missing`);
+      if (!(await this.#addTree(descriptor)))
+        throw new Error(`blob ${descriptor.digest}, which index.json lists, is missing`);
       const { mediaType, digest, size } = descriptor;
       images.push({ names: ociNames(descriptor, dockerNames[position] ?? []), target: { mediaType, digest, size } });
     }
@@ -132,7 +133,8 @@ class ArchiveReader {
         ...(manifest.layers ?? []),
       ]) {
         if (await this.#addTree(child)) present.push(child);
-        else if (!isIndex) throw new Error(`blob ${child.digest} of manifest ${descriptor.digest} is missing`);
+        else if (!isIndex)
+          throw new Error(`blob ${child.digest}, which manifest ${descriptor.digest} lists, is missing`);
       }
       labels = gcLabels(isIndex ? { manifests: present } : manifest);
     }
@@ -172,7 +174,7 @@ class ArchiveReader {
   async #bytes(name: string): Promise<Buffer> {
     const entry = this.#resolve(name);
     if (entry.sizeBytes > MAX_JSON_BYTES)
-      throw new Error(`"${name}" has ${entry.sizeBytes} bytes, more than ${MAX_JSON_BYTES}`);
+      throw new Error(`"${name}" is too large: ${entry.sizeBytes} bytes, and the limit is ${MAX_JSON_BYTES}`);
     const data = Buffer.alloc(entry.sizeBytes);
     await this.#file.read(data, 0, data.length, entry.offset);
     return data;

@@ -64,12 +64,16 @@ function chooseNames(
   names: readonly string[] | undefined,
 ): { name: string; target: Descriptor }[] {
   if (names && archive.images.length !== 1) {
-    throw new Error(`"${file}" holds ${archive.images.length} images: names can be given only for an archive with one`);
+    throw new Error(
+      `"${file}" holds ${archive.images.length} images, but --name requires an archive with exactly one image`,
+    );
   }
   return archive.images.flatMap((image) => {
     const chosen = names?.map(normalizeReference) ?? image.names;
     if (chosen.length === 0)
-      throw new Error(`image ${image.target.digest} in "${file}" has no name: specify a name for the import`);
+      throw new Error(
+        `image ${image.target.digest} in "${file}" has no name; if it is the only image in the archive, name it with --name`,
+      );
     return chosen.map((name) => ({ name, target: image.target }));
   });
 }

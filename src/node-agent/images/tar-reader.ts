@@ -28,12 +28,15 @@ export async function listTar(file: FileHandle): Promise<Map<string, TarFile>> {
     const { header, offset } = entry;
     const sizeBytes = header.type === 'directory' ? 0 : (header.size ?? 0);
     if (offset + sizeBytes > archiveBytes)
-      throw new Error(`tar archive is cut off: an entry ends at byte ${offset + sizeBytes} of ${archiveBytes}`);
+      throw new Error(
+        `the tar archive is truncated: an entry ends at byte ${offset + sizeBytes}, but the archive has only ${archiveBytes} bytes`,
+      );
     const name = header.name.replace(/^(\.?\/)+/, '');
     if (header.type === 'file') files.set(name, { name, offset, sizeBytes });
     if (header.type === 'link' || header.type === 'symlink')
       files.set(name, { name, offset, sizeBytes: 0, linkTarget: header.linkname ?? '' });
-    if (files.size > MAX_ENTRIES) throw new Error(`tar archive has more than ${MAX_ENTRIES} entries`);
+    if (files.size > MAX_ENTRIES)
+      throw new Error(`the tar archive has more than ${MAX_ENTRIES} files and links, which is the limit`);
     entry = await readEntry(file, offset + Math.ceil(sizeBytes / BLOCK_BYTES) * BLOCK_BYTES);
   }
   return files;
@@ -55,7 +58,11 @@ async function readEntry(file: FileHandle, start: number): Promise<{ header: Hea
       parser.on('entry', (header, data) => resolve({ header, offset: start + data.offset + BLOCK_BYTES }));
       parser.on('finish', () => resolve(undefined));
       parser.on('error', (cause) =>
-        reject(new Error(`not a tar archive: bad header at byte ${start}: ${cause.message}`, { cause })),
+        reject(
+          new Error(`the file is damaged or is not a tar archive: bad header at byte ${start}: ${cause.message}`, {
+            cause,
+          }),
+        ),
       );
       blocks.on('error', reject).pipe(parser as unknown as NodeJS.WritableStream);
     });

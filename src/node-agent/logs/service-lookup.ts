@@ -54,5 +54,8 @@ function endpointsOf(view: KnownServices, namespace: string, service: string, ho
 
 function unknown(name: string, isComplete: boolean): NodeJS.ErrnoException {
   const code = isComplete ? 'ENOTFOUND' : 'EAI_AGAIN';
-  return Object.assign(new Error(`no Service with an address is known for ${name}`), { code });
+  return Object.assign(
+    new Error(`cannot resolve ${name}: this node knows no matching Service with a cluster IP or a ready endpoint`),
+    { code },
+  );
 }

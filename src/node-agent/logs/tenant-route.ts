@@ -36,7 +36,7 @@ export function tenantRoute({
     const isAllowed = (target: Target): boolean => {
       const isForbidden = forbidden.check(target.address, isIP(target.address) === 6 ? 'ipv6' : 'ipv4');
       const refusal = isForbidden
-        ? 'a LogPipeline outside kube-system may not send to a loopback, link-local, multicast or cloud metadata address'
+        ? 'a LogPipeline outside kube-system may not send to a loopback, link-local, multicast, broadcast, unspecified or cloud metadata address'
         : rules.refusal(target);
       if (refusal !== undefined) refusals.push(refusal);
       return refusal === undefined;
@@ -49,7 +49,7 @@ export function tenantRoute({
     // Refuses if no target is allowed. Through a proxy, any refused target is enough, because the proxy may choose any
     // of the host name's addresses and any endpoint.
     if (refusals.length > 0 && (!first || isProxied)) throw new Error(refusals[0]);
-    if (!first && !isProxied) throw new Error('the Service has no ready endpoint');
+    if (!first && !isProxied) throw new Error('the destination Service has no ready endpoint');
     const samePort = allowed.filter((target) => target.port === first?.port);
     return { addresses: samePort.map(({ address }) => address), port: first?.port ?? port };
   };

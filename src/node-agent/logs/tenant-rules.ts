@@ -26,7 +26,7 @@ export interface Target {
   readonly protocol: 'tcp' | 'udp';
 }
 
-const ofNodes = "a namespace's LogPipeline may not send to nodes or masters";
+const ofNodes = 'a LogPipeline outside kube-system may not send to nodes or masters';
 
 export class TenantRules {
   readonly #view: KnownNetwork;
@@ -68,17 +68,19 @@ export class TenantRules {
     // Refuse Service addresses: a load balancer address belongs to a node, and the kernel would translate an endpoint
     // that is itself a Service.
     if (this.#serviceAddresses().some(isTarget) || this.endpointsOf(target))
-      return 'the address belongs to a Service that has no usable endpoint for that port';
+      return 'the destination is the address of a Service that has no usable endpoint for that port';
     const pods = [...this.#view.pods.values()].filter(({ spec }) => !spec?.hostNetwork);
     const receivers = pods.filter(({ status }) => status?.podIPs?.some(({ ip }) => isTarget(ip))).map(policyPod);
     // Refuses an address in a pod CIDR that belongs to no known pod. It may be a node's bridge, or a pod whose labels
     // are not known yet.
     if (receivers.length === 0 && this.#podRanges().some((range) => rangeContains(range, target.address)))
-      return 'no pod has that address';
+      return "the destination is in a node's pod CIDR, but no known pod has that address";
     const own = pods.filter(({ metadata }) => metadata?.namespace === this.#namespace).map(policyPod);
     // Two pods can briefly have the same address while it is reused, so all must be allowed.
     const isAllowed = (receivers.length > 0 ? receivers : [undefined]).every((pod) => this.#mayReach(own, pod, target));
-    return isAllowed ? undefined : `NetworkPolicies let no pod of namespace ${this.#namespace} connect there`;
+    return isAllowed
+      ? undefined
+      : `NetworkPolicies allow no pod in namespace ${this.#namespace} to connect to the destination`;
   }
 
   #mayReach(own: readonly PolicyPod[], receiver: PolicyPod | undefined, { address, port, protocol }: Target): boolean {

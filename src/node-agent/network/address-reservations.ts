@@ -50,7 +50,10 @@ export class AddressReservations {
       }
     } catch (err) {
       if ((err as NodeJS.ErrnoException).code !== 'ENOENT')
-        this.#logger.warn({ err }, 'cannot release the empty reservations of pod addresses');
+        this.#logger.warn(
+          { err },
+          'cannot remove empty pod IP reservation files; their addresses stay unavailable to pods',
+        );
     }
   }
 
@@ -64,6 +67,9 @@ export class AddressReservations {
     for (const { id, ips } of addresses)
       for (const ip of ips) await writeFile(join(this.#folder, ip), `${id}\r\n${INTERFACE}`, { mode: 0o600 });
     if (running.length > 0)
-      this.#logger.warn({ pods: running.length }, 'restored the address reservations of running pods');
+      this.#logger.warn(
+        { pods: running.length },
+        'the pod IP reservation directory was missing; restored the reservations of running pods',
+      );
   }
 }

@@ -142,7 +142,7 @@ export class Announcer {
       try {
         await this.#apply(new Set(this.#book.held()));
       } catch (error) {
-        this.#options.logger.warn({ err: error }, 'cannot set load balancer addresses, will retry');
+        this.#options.logger.warn({ err: error }, 'cannot update the load balancer addresses on this node, will retry');
         this.#later(retryMs, () => this.check());
       }
     }

@@ -38,6 +38,8 @@ export function parseServer(text: string): Server {
   const address = match?.[1] ?? match?.[2] ?? '';
   const port = Number(match?.[3] ?? defaultPort);
   if (isIP(address) === 0 || port < 1 || port > 65_535)
-    throw new Error(`DNS server "${text}": expected an IP address, or address:port ([address]:port for IPv6)`);
+    throw new Error(
+      `DNS server "${text}" must be an IP address, optionally with a port from 1 to 65535, such as 192.0.2.1:5353 or [2001:db8::1]:5353`,
+    );
   return { address, port };
 }

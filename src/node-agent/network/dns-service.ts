@@ -65,9 +65,7 @@ export class DnsService {
     this.#options = options;
     this.#servers = servers;
     if (servers.length === 0)
-      logger.warn(
-        'no upstream DNS server is configured: pods resolve only cluster names and stub domains until there is one',
-      );
+      logger.warn('no upstream DNS server is configured, so pods can resolve only cluster names and stub domains');
     const index = new ServiceIndex(view);
     const zone = new ClusterZone({ domain, addresses, index });
     this.#forwarder = new Forwarder({ servers, stubDomains, clock, logger });
@@ -149,7 +147,7 @@ export class DnsService {
       }
       this.#renewLater(await takeDnsAddresses(addresses));
     } catch (error) {
-      logger.error({ err: error }, 'cannot serve DNS yet, will retry');
+      logger.error({ err: error }, 'cannot set up cluster DNS on this node, will retry');
       this.#cancelNext?.();
       this.#cancelNext = this.#options.clock.setTimer(retryMs, () => void this.check());
     }

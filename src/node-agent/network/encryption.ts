@@ -174,7 +174,7 @@ export class Encryption {
     this.#problems = problems;
     await configureDevice(this.device, { publicKey: current, keyFile: this.#keys.file, peers });
     if (this.#publicKey !== undefined && this.#publicKey !== current)
-      onEvent('Normal', 'WireGuardKeyRotated', `the public key is now ${current}`);
+      onEvent('Normal', 'WireGuardKeyRotated', `the node's WireGuard public key is now ${current}`);
     this.#publicKey = current;
     if (this.#isLive && (toPublish !== published || isRotationRequested)) this.#publish(toPublish);
     else this.#dueIn(keyCheckMs);

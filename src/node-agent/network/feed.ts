@@ -111,7 +111,7 @@ export class NetworkFeed {
     // A stream that is still being opened is fresh already.
     if (!this.#end || !this.#isBegun) return;
     this.#failures = 0;
-    this.#end('reopened to get the current state from a master');
+    this.#end('the agent closed the stream to request the current state from a master');
   }
 
   async stop(): Promise<void> {
@@ -178,7 +178,9 @@ export class NetworkFeed {
       end(reason);
     };
     this.#end = end;
-    const cancelTimer = clock.setTimer(FIRST_MESSAGE_TIMEOUT_MS, () => end('no message from the master'));
+    const cancelTimer = clock.setTimer(FIRST_MESSAGE_TIMEOUT_MS, () =>
+      end("timed out waiting for the master's first message"),
+    );
     stream.on('error', end);
     stream.on('end', () => end('the master ended the stream'));
     stream.on('data', (response) => {
@@ -186,7 +188,7 @@ export class NetworkFeed {
       try {
         if (!begun) {
           if (this.#isScoped && !response.podsScoped && !response.full)
-            return startOver('an older master sends all pods, and cannot resume a scoped stream');
+            return startOver('the master does not filter pods per node, so it cannot resume a filtered stream');
           begun = true;
           this.#isScoped = response.podsScoped;
           this.#needsFullSet = response.full;
@@ -198,7 +200,10 @@ export class NetworkFeed {
           this.#setBgp(response.bgp);
           logger.info({ master: address, full: response.full }, 'network stream established');
         }
-        if (!this.#take(response)) startOver('the pods in scope changed while the stream was down');
+        if (!this.#take(response))
+          startOver(
+            "the pods that this node knows differ from the master's list, so the full state is requested again",
+          );
       } catch (error) {
         logger.error({ err: error, master: address }, 'cannot process a network message from the master');
         end(error);

@@ -95,7 +95,7 @@ export function monitorIp(
 /** Returns the link through which an address is routed. @throws Error when there is none */
 export async function deviceFor(address: string): Promise<string> {
   const [route] = await ipJson<{ dev?: string }>('route', 'get', address);
-  if (!route?.dev) throw new Error(`no link of this node leads to ${address}`);
+  if (!route?.dev) throw new Error(`this node has no route to ${address}`);
   return route.dev;
 }
 

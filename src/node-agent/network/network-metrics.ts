@@ -47,12 +47,12 @@ export class NetworkMetrics {
     });
     this.#failures = registry.counter({
       name: 'trimast_nftables_sync_failures_total',
-      help: 'Transactions that the kernel refused, by table',
+      help: 'nftables transactions that failed, by table',
       labels: ['table'],
     });
     this.#repairs = registry.counter({
       name: 'trimast_nftables_repairs_total',
-      help: 'Tables that were repaired after an external change',
+      help: 'Repairs of nftables tables after an external change, by table',
       labels: ['table'],
     });
     this.#policySyncs = registry.histogram({
@@ -105,12 +105,16 @@ export class NetworkMetrics {
       this.#registry.sampled({ name, help, type: 'gauge' }, () => [[[], read()]]);
     gauge('trimast_services', 'Services that this node knows', () => view.services.size);
     gauge('trimast_endpoints', 'Endpoints that this node knows', () => countEndpoints(view));
-    gauge('trimast_suspect_nodes', 'Nodes that new connections avoid', () => view.suspects.size);
+    gauge(
+      'trimast_suspect_nodes',
+      'Nodes suspected to be unreachable, which new Service connections avoid',
+      () => view.suspects.size,
+    );
     gauge('trimast_network_policies', 'NetworkPolicies that this node knows', policyCount);
-    gauge('trimast_bgp_announced_addresses', 'Addresses that this node announces to routers', routedAddresses);
+    gauge('trimast_bgp_announced_addresses', 'Addresses that this node announces to BGP routers', routedAddresses);
     const isUp = {
       name: 'trimast_bgp_session_up',
-      help: 'Whether this node has a session with a router',
+      help: 'Whether this node has an established BGP session with the router',
       labels: ['router'],
     };
     this.#registry.sampled({ ...isUp, type: 'gauge' }, function* () {
@@ -124,7 +128,8 @@ export class NetworkMetrics {
     counter('trimast_network_policy_dropped_packets_total', dropsHelp, 'direction', () => this.#drops);
     counter('coredns_dns_requests_total', 'Counter of DNS requests made per protocol', 'proto', dnsRequests);
     counter('coredns_dns_responses_total', 'Counter of response status codes', 'rcode', dnsResponses);
-    const kinds = 'DNS queries by outcome: answered from the cluster, forwarded, answered from the cache, …';
+    const kinds =
+      'DNS queries by outcome, such as answered from the cluster zone, forwarded or answered from the cache';
     counter('trimast_dns_answers_total', kinds, 'kind', () => Object.entries(dnsAnswers()));
   }
 }

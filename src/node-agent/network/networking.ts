@@ -124,7 +124,11 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
   const prng = new Prng(randomInt(2 ** 32));
   const random = () => prng.float();
   const onRepaired = (what: string) =>
-    options.onEvent('Warning', 'NetworkRepaired', `repaired after an external change: ${what}`);
+    options.onEvent(
+      'Warning',
+      'NetworkRepaired',
+      `repaired the node's network configuration after an external change: ${what}`,
+    );
   const metrics: NetworkMetrics = new NetworkMetrics({
     view,
     policyCount: () => policies?.policyCount ?? 0,

@@ -46,7 +46,7 @@ const retryMs = 300;
 const maxRetryMs = 5_000;
 const settleMs = 100;
 const conflictMessage =
-  'another CNI plugin is configured or podNetwork is false, but encrypted pod traffic needs the built-in pod network, which stays in use. Remove the plugin and leave podNetwork on, or set network.encryption to "none"';
+  'another CNI plugin is configured or podNetwork is false, but encrypted pod traffic needs the built-in pod network, which stays in use. Remove any other CNI plugin and set podNetwork to true, or set network.encryption to "none"';
 
 export interface PodNetworkOptions {
   readonly nodeName: string;
@@ -137,7 +137,7 @@ export class PodNetwork {
         await this.#apply();
         this.#failures = 0;
       } catch (error) {
-        this.#options.logger.error({ err: error }, 'cannot apply the pod network, will retry');
+        this.#options.logger.error({ err: error }, 'cannot configure the pod network, will retry');
         this.#dirty = true;
         this.#failures++;
         return;
@@ -149,7 +149,7 @@ export class PodNetwork {
   #followConfigs(): void {
     const { cniConfDir, logger } = this.#options;
     this.#configs ??= watch(cniConfDir, () => this.check()).on('error', (error) => {
-      logger.warn({ err: error }, 'cannot watch the CNI configuration; changes will be noticed late');
+      logger.warn({ err: error }, 'cannot watch the CNI configuration directory; changes to it will be noticed late');
     });
   }
 

@@ -15,7 +15,7 @@ export function parseTaints(texts: readonly string[] = []): Taint[] {
     const [, key = '', value = '', effect = ''] = /^([^=:]+)(?:=([^:]*))?:(.*)$/.exec(text) ?? [];
     const problem = EFFECTS.includes(effect)
       ? (validQualifiedName(key) ?? validLabelValue(value))
-      : `expected KEY[=VALUE]:EFFECT, with one of the effects ${EFFECTS.join(', ')}`;
+      : `must have the form KEY[=VALUE]:EFFECT, where EFFECT is one of ${EFFECTS.join(', ')}`;
     if (problem) throw new Error(`taint "${text}": ${problem}`);
     if (seen.has(`${key}:${effect}`)) throw new Error(`taint "${text}": another taint has the same key and effect`);
     seen.add(`${key}:${effect}`);
@@ -27,6 +27,6 @@ export function parseTaints(texts: readonly string[] = []): Taint[] {
 export function labelProblem(key: string, value: string): string | undefined {
   const problem = nodeMaySetLabel(key)
     ? (validQualifiedName(key) ?? validLabelValue(value))
-    : 'a node may not set this label on itself; use "kubectl label node" after it has joined';
+    : 'a node may not set this label on itself; use "kubectl label node" after the node has joined';
   return problem && `label "${key}": ${problem}`;
 }

@@ -79,7 +79,10 @@ export class CurrentPod {
   failure(before: Failure | undefined, reason: string, error: unknown): Failure {
     const failures = (before?.failures ?? 0) + 1;
     const { logger, clock } = this.context;
-    logger.warn({ err: error, pod: this.name, reason, failures }, 'pod step failed, will retry');
+    logger.warn(
+      { err: error, pod: this.name, reason, failures },
+      'cannot start or resize the pod or one of its containers, will retry',
+    );
     const message = error instanceof Error ? error.message : String(error);
     return { reason, message, failures, retryAtMs: clock.nowMs() + retryDelayMs(failures) };
   }

@@ -14,7 +14,7 @@ export function envFileValue(text: string, key: string): string | undefined {
     const line = lines[i]!.replace(/^[ \t]+/, '');
     if (line === '' || line.startsWith('#')) continue;
     const [, name, rest] = /^([^=]*)=(.*)$/.exec(line) ?? [];
-    if (name === undefined || rest === undefined) throw invalid(i, "there is no '='");
+    if (name === undefined || rest === undefined) throw invalid(i, "expected NAME='value', but found no '='");
     if (name === '' || /[ \t]$/.test(name)) throw invalid(i, "expected a name directly before '='");
     if (rest === '' || /^[ \t]/.test(rest)) {
       if (rest === '') throw invalid(i, 'the value must be in single quotes');

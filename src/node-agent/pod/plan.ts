@@ -236,7 +236,12 @@ function planOldSandboxes(input: PlanInput): Step | undefined {
       (container) => container.sandboxId === sandbox.id && (isRunning(container) || container.state === 'unknown'),
     );
     if (alive.length > 0)
-      return stopAll(input, alive, nowMs, 'Sandbox is gone') ?? { do: 'wait', untilMs: nowMs + KILL_CHECK_MS };
+      return (
+        stopAll(input, alive, nowMs, 'Stopping the container because its pod sandbox has stopped or was replaced') ?? {
+          do: 'wait',
+          untilMs: nowMs + KILL_CHECK_MS,
+        }
+      );
     if (sandbox.ready) return { do: 'stop-sandbox', id: sandbox.id };
     const isEmpty = !observed.containers.some((container) => container.sandboxId === sandbox.id);
     if (position > 0 && isEmpty) return { do: 'remove-sandbox', id: sandbox.id };

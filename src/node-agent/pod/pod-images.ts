@@ -91,9 +91,7 @@ export class PodImages {
       this.#present(container, there);
       this.#owner.event('Normal', 'Pulled', `Container image "${image}" already present on machine`, container.name);
     } else if (policy === 'Never') {
-      const why = there
-        ? 'was pulled with credentials that the pod does not have, and cannot be pulled again'
-        : 'is not present';
+      const why = there ? "is present, but the pod's permission to use it cannot be verified" : 'is not present';
       const message = `Container image "${image}" ${why} with pull policy of Never`;
       this.#refuse(container, 'ErrImageNeverPull', 'ErrImageNeverPull', message);
     } else void this.#pull(container, pod, secrets);

@@ -391,11 +391,14 @@ export class PodManager {
       const waiting = this.#successorUids();
       for (const { uid, namespace, name } of orphans.values()) {
         if (this.workers.has(uid) || waiting.has(uid) || statics.has(uid)) continue;
-        logger.info({ pod: `${namespace}/${name}`, uid }, 'pod is not assigned to this node: removing its leftovers');
+        logger.info(
+          { pod: `${namespace}/${name}`, uid },
+          'removing the leftovers of a pod that is not assigned to this node',
+        );
         this.#removeOrphan({ uid, namespace, name });
       }
     } catch (error) {
-      logger.warn({ err: error }, 'cannot remove the leftovers of pods, will retry');
+      logger.warn({ err: error }, 'cannot remove the leftovers of pods that no longer belong on this node, will retry');
       // Retry sooner if static pods are waiting for this cleanup.
       const delayMs = this.#statics && this.#hasStaticsLeft ? RETRY_STATICS_MS : RELIST_MS;
       clock.setTimer(delayMs, () => void this.#removeOrphans());
@@ -420,7 +423,10 @@ export class PodManager {
     const wanted = new Set([...this.#statics.values()].map(({ metadata }) => metadata.uid));
     for (const pod of found) {
       if (wanted.has(pod.uid) || this.workers.has(pod.uid)) continue;
-      this.#context.logger.info({ pod: `${pod.namespace}/${pod.name}` }, 'static pod has no manifest: removing it');
+      this.#context.logger.info(
+        { pod: `${pod.namespace}/${pod.name}` },
+        'removing a static pod whose manifest was deleted or changed',
+      );
       this.#removeOrphan(pod, { [configAnnotations.source]: 'file' });
     }
     this.#hasStaticsLeft = false;

@@ -208,7 +208,10 @@ export class AddressGuard {
     if (!answer || this.#stopped) return;
     this.#take(answer);
     for (const address of addresses) former.addresses.delete(address);
-    logger.info({ node: node.name, addresses }, 'the previous holder of these addresses acknowledged the takeover');
+    logger.info(
+      { node: node.name, addresses },
+      'the node that previously served these load balancer addresses acknowledged the takeover',
+    );
   }
 
   /** Determines which node owns the disputed addresses. More conflicts may be added while it waits. */
@@ -246,7 +249,7 @@ export class AddressGuard {
     const { book, clock, logger } = this.#options;
     logger.warn(
       { addresses },
-      'releasing these addresses: another host uses them, and no node or master is reachable to confirm the owner',
+      'releasing these load balancer addresses: another host uses them, and no node or master responded to confirm the assignment',
     );
     this.#changed(() => {
       for (const address of addresses) book.yield(address);
@@ -311,12 +314,12 @@ export class AddressGuard {
   #defend(address: string, mac: string): void {
     const { voice, logger, onEvent } = this.#options;
     voice.announce([address]);
-    logger.warn({ address, mac }, 'a machine outside of the cluster uses an address of this node');
+    logger.warn({ address, mac }, 'a host outside the cluster uses a load balancer address that this node serves');
     const advice = 'remove the address from that host or from network.loadBalancerPools';
     onEvent(
       'Warning',
       'AddressInUse',
-      `${mac} uses ${address}, which this node also serves as a load balancer address: ${advice}`,
+      `the host with MAC address ${mac} uses ${address}, which this node also serves as a load balancer address: ${advice}`,
     );
   }
 
@@ -336,7 +339,8 @@ export class AddressGuard {
       this.#quiet.set(address, looks);
       if (!isKnown && looks <= quietLooks) continue;
       this.#quiet.delete(address);
-      if (book.isOurs(address)) logger.info({ address }, 'reclaiming the address: it is still assigned to this node');
+      if (book.isOurs(address))
+        logger.info({ address }, 'reclaiming the load balancer address: it is still assigned to this node');
       this.#changed(() => book.reclaim(address));
     }
     this.#cancelProbe =

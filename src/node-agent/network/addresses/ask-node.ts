@@ -53,7 +53,9 @@ export function parseClaims(text: string): Claim[] {
   return claims.map((claim: Partial<Claim> | null) => {
     const { address, holder, revision } = claim ?? {};
     if (typeof address !== 'string' || typeof holder !== 'string' || !Number.isSafeInteger(revision))
-      throw new Error(`invalid claim ${JSON.stringify(claim)}: it needs "address", "holder" and "revision"`);
+      throw new Error(
+        `invalid claim ${JSON.stringify(claim)}: "address" and "holder" must be strings, and "revision" must be an integer`,
+      );
     return { address, holder, revision: revision! };
   });
 }

@@ -41,7 +41,7 @@ const ipProgram: HostAddresses = {
   },
   async linkTo(address) {
     const name = await deviceFor(address);
-    if (name === 'lo') throw new Error('the address is already assigned to this host');
+    if (name === 'lo') throw new Error('the load balancer address is already assigned to this host');
     return readLink(name);
   },
   refresh: ({ name }) => readLink(name),
@@ -71,7 +71,7 @@ function toLink({ ifname: name, ifindex, address: mac = '', flags }: ShownLink):
 
 async function readLink(device: string): Promise<Link> {
   const [shown] = await ipJson<ShownLink>('link', 'show', 'dev', device);
-  if (!shown) throw new Error(`the link ${device} is gone`);
+  if (!shown) throw new Error(`the network interface ${device} no longer exists`);
   return toLink(shown);
 }
 

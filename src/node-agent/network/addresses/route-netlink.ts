@@ -60,10 +60,10 @@ function createNetlink(): RouteNetlink | undefined {
     const message = Buffer.concat([header, body]);
     send(descriptor, message, BigInt(message.length), 0);
     const length = Number(recv(descriptor, buffer, BigInt(maxAnswerBytes), withoutWaiting));
-    if (length < headerBytes) throw new Error(`no response from rtnetlink to a message of type ${type}`);
+    if (length < headerBytes) throw new Error(`the kernel did not respond to an rtnetlink message of type ${type}`);
     const code = buffer.readUInt16LE(4) === messages.error ? buffer.readInt32LE(headerBytes) : 0;
     if (code !== 0 && !allowed.has(code))
-      throw new Error(`rtnetlink rejected a message of type ${type} with errno ${-code}`);
+      throw new Error(`the kernel rejected an rtnetlink message of type ${type} (errno ${-code})`);
     return Buffer.from(buffer.subarray(headerBytes, length));
   };
 
@@ -76,7 +76,7 @@ function createNetlink(): RouteNetlink | undefined {
     info.writeInt32LE(ifindex, 4);
     const answer = ask(messages.getLink, 0, info);
     const found = answer.readUInt32LE(8);
-    if ((found & loopback) !== 0) throw new Error('the address is already assigned to this host');
+    if ((found & loopback) !== 0) throw new Error('the load balancer address is already assigned to this host');
     const attributes = attributesIn(answer.subarray(16));
     const mac = [...(attributes.get(1) ?? [])].map((byte) => byte.toString(16).padStart(2, '0')).join(':');
     const name = (attributes.get(3) ?? Buffer.alloc(0)).toString().replace(/\0.*$/, '');
@@ -91,7 +91,7 @@ function createNetlink(): RouteNetlink | undefined {
       head[1] = 8 * bytes.length;
       const answer = ask(messages.getRoute, 0, Buffer.concat([head, attribute(1, bytes)]));
       const ifindex = attributesIn(answer.subarray(12)).get(4)?.readInt32LE(0);
-      if (ifindex === undefined) throw new Error(`no link of this node leads to ${address}`);
+      if (ifindex === undefined) throw new Error(`this node has no route to ${address}`);
       return linkOf(ifindex);
     },
     refresh: async ({ ifindex }) => linkOf(ifindex),
