@@ -155,6 +155,6 @@ test.runIf(longRun > 0)(
 test('no agent logged a failure to set load balancer addresses', () => {
   for (const { name } of workers) {
     const log = readFileSync(join(cluster.dir, 'logs', `${name}.log`), 'utf8');
-    expect(log.split('\n').filter((line) => line.includes('cannot set load balancer addresses'))).toEqual([]);
+    expect(log.split('\n').filter((line) => line.includes('cannot update the load balancer addresses'))).toEqual([]);
   }
 });

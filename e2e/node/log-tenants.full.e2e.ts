@@ -54,7 +54,7 @@ test("a namespace's pipeline cannot reach a node, and reaches a pod only if Netw
     pod('a/web', 'echo first line; sleep 3600'),
   );
   await statusSays('to-node', 'may not send to nodes or masters');
-  await statusSays('to-pod', 'NetworkPolicies let no pod of namespace a connect there');
+  await statusSays('to-pod', 'NetworkPolicies allow no pod in namespace a to connect');
   expect(await receivedBy('syslog')).toBe('');
   await apply(policy([{ from: [{ namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': 'a' } } }] }]));
   await statusSays('to-pod', 'Delivers.');

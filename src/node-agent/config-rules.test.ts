@@ -8,7 +8,7 @@ const soft = (signal: string, amount: string) =>
   }) as AgentSettings;
 
 it.each<[AgentSettings, string]>([
-  [{ taints: ['gpu=yes'] }, 'taints: taint "gpu=yes": expected KEY[=VALUE]:EFFECT'],
+  [{ taints: ['gpu=yes'] }, 'taints: taint "gpu=yes": must have the form KEY[=VALUE]:EFFECT'],
   [{ taints: ['a b:NoSchedule'] }, 'taints: taint "a b:NoSchedule"'],
   [{ taints: ['a=1:NoSchedule', 'a=2:NoSchedule'] }, 'the same key and effect'],
   [{ reservedSystemCPUs: 'one' }, 'reservedSystemCPUs: "one"'],

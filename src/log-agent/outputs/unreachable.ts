@@ -11,7 +11,7 @@ const known: Readonly<Record<string, string>> = {
   EHOSTUNREACH: 'no route to that address',
   ENETUNREACH: 'no route to that address',
   ERR_IP_BLOCKED:
-    'a LogPipeline outside kube-system may not send to a loopback, link-local, multicast or cloud metadata address',
+    'a LogPipeline outside kube-system may not send to a loopback, link-local, multicast, broadcast, unspecified or cloud metadata address',
 };
 
 export function unreachable(receiver: string, error: unknown, again?: readonly number[]): OutputError {

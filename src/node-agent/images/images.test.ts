@@ -126,7 +126,9 @@ describe('openImageArchive', () => {
     const digest = `sha256:${'0'.repeat(64)}`;
     const index = { manifests: [{ mediaType: 'application/vnd.oci.image.manifest.v1+json', digest, size: 1 }] };
     const data = writeTar([{ kind: 'file', name: 'index.json', data: Buffer.from(JSON.stringify(index)) }]);
-    await expect(openArchive('missing.tar', data)).rejects.toThrow(`blob ${digest} of index.json is missing`);
+    await expect(openArchive('missing.tar', data)).rejects.toThrow(
+      `blob ${digest}, which index.json lists, is missing`,
+    );
   });
 });
 

@@ -91,7 +91,7 @@ describe('routing decisions', () => {
     ['203.0.113.2', [], machines],
     ['203.0.113.9', [], machines],
     [ownHost, [], 'a loopback, link-local'],
-    ['10.1.0.1', [], 'no pod has that address'],
+    ['10.1.0.1', [], 'no known pod has that address'],
     ['10.96.0.1', [], '10.1.0.3:3100'],
     ['10.96.0.2', [], machines],
     ['10.96.0.3', [], 'no usable endpoint for that port'],

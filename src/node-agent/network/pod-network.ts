@@ -178,7 +178,9 @@ export class PodNetwork {
     if (!plan) return;
     this.#options.onRanges([...view.nodes.values()].flatMap(podRanges));
     this.#plan = plan;
-    for (const problem of plan.problems) this.#first(`problem ${problem}`) && logger.warn({ problem }, 'pod network');
+    for (const problem of plan.problems)
+      this.#first(`problem ${problem}`) &&
+        logger.warn({ problem }, 'the pod network cannot reach the pods of another node');
     void nftables.set(masquerade(plan.ranges, view.nodes.values()));
     const repaired = [...(await this.#tunnel(plan, links)), ...(await this.#routes(plan))];
     if (!this.#first('forwarding')) repaired.push(...forwardingTurnedOff(plan));

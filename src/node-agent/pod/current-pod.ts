@@ -81,7 +81,7 @@ export class CurrentPod {
     const { logger, clock } = this.context;
     logger.warn(
       { err: error, pod: this.name, reason, failures },
-      'cannot start or resize the pod or one of its containers, will retry',
+      'cannot set up or resize the pod or one of its containers, will retry',
     );
     const message = error instanceof Error ? error.message : String(error);
     return { reason, message, failures, retryAtMs: clock.nowMs() + retryDelayMs(failures) };
