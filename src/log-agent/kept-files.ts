@@ -58,7 +58,10 @@ export class KeptFiles {
     this.#options = options;
   }
 
-  /** Whether every pipeline has sent the file's current content. */
+  /**
+   * Whether every pipeline has sent the file's current content. False while the list of pipelines is unknown, unless no
+   * positions are saved.
+   */
   async isSent(path: string): Promise<boolean> {
     const { positions, isKnown } = this.#options;
     if (!isKnown() && !positions.isEmpty) return false;
@@ -82,7 +85,10 @@ export class KeptFiles {
     return [...this.#removed];
   }
 
-  /** Deletes the files that have been sent, and enforces the disk limit. Does nothing if a run is in progress. */
+  /**
+   * Deletes the files that have been sent, and enforces the disk limit and the limits on the age and number of deleted
+   * pods' logs. Does nothing if a run is in progress.
+   */
   async look(): Promise<void> {
     if (this.#isLooking) return;
     this.#isLooking = true;

@@ -1,4 +1,4 @@
-/** Decides whether a pipeline receives a container's logs, and in which format they are. Pure. */
+/** Decides whether a pipeline receives a container's logs, and which log format a pod declares. Pure. */
 import {
   type LogFormat,
   type LogPipeline,

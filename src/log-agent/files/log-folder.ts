@@ -22,7 +22,7 @@ export interface LogFile {
 /** The files that make up one writer's log. */
 export interface LogFiles {
   path: string;
-  /** Returns the files oldest first, or undefined if the directory does not exist. */
+  /** Returns the files oldest first, or undefined if the directory cannot be listed. */
   files(): Promise<LogFile[] | undefined>;
 }
 
@@ -38,7 +38,7 @@ export class LogFolder implements LogFiles {
     this.path = path;
   }
 
-  /** Skips compressed and empty files. Returns undefined if the directory does not exist. */
+  /** Skips compressed and empty files. Returns undefined if the directory cannot be listed. */
   async files(): Promise<LogFile[] | undefined> {
     for (let names = await this.#names(); names; ) {
       const files = await Promise.all(names.map((one) => this.#look(one)));

@@ -1,7 +1,7 @@
 /**
  * Lists a node log file and its rotated versions: `syslog.1` for `syslog`, `auth.log-20260102` for `auth.log`,
- * `audit-2026-01-02T03-04-05Z.log` for `audit.log`. Compressed files are ignored, since they were read before
- * compression.
+ * `audit-2026-01-02T03-04-05Z.log` for `audit.log`. Compressed files are ignored, because their content is normally
+ * read before it is compressed.
  */
 import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname, extname, join } from 'node:path';

@@ -55,7 +55,7 @@ export class Positions {
   /**
    * `onError` is called if a later write fails; the positions in memory stay correct.
    *
-   * @throws Error if the file has a newer version or cannot be read
+   * @throws Error if the file has an unsupported version, or cannot be read or rewritten
    */
   constructor(path: string, onError: (error: unknown) => void = rethrow) {
     this.#onError = onError;

@@ -37,7 +37,10 @@ export class RemovedLogs {
     return { folder: target, pod, removedAtMs: nowMs, sizeBytes: await sizeOf(target) };
   }
 
-  /** Lists the removed logs on disk, including those left by earlier agent processes. Unreadable ones are skipped. */
+  /**
+   * Lists the removed logs on disk, including those left by earlier agent processes. Unreadable logs are skipped, and
+   * are also deleted if their `pod.json` is missing or invalid.
+   */
   async list(onUnreadable?: OnUnreadable): Promise<RemovedLog[]> {
     const names = await readdir(this.#root).catch(() => []);
     const found = await Promise.all(names.map((name) => this.#read(join(this.#root, name), onUnreadable)));

@@ -19,7 +19,9 @@ export interface LogOutput {
 export interface OutputErrorDetails {
   /** Whether the batch may be retried. If false, the receiver will never accept it. */
   readonly isTemporary: boolean;
-  /** The retry delay that the receiver requested. */
+  /**
+   * The retry delay: the one that the receiver requested, or a long pause after an error that indicates wrong settings.
+   */
   readonly retryAfterMs?: number;
   /** The number of events that the receiver refused permanently. */
   readonly refusedCount?: number;

@@ -32,7 +32,7 @@ export interface ShipperOptions {
   readonly logger: Logger;
   /** If set, reported problems omit the receiver's replies, which go only to the agent's log. */
   readonly hidesReplies?: boolean;
-  /** Called after each attempt. `problem` is undefined on success. */
+  /** Called after a successful attempt, with undefined, and after a temporary failure, with the problem. */
   onOutcome(problem: string | undefined): void;
   /** Reports permanently refused events. Called once per batch, when its positions advance. */
   onRefused(count: number, problem: string): void;

@@ -1,4 +1,7 @@
-/** Warns about objects that will be copied but will behave differently in the target. */
+/**
+ * Warns about objects that will be copied but will behave differently in the target. Blocks the migration if `--node`
+ * names a node that the target lacks.
+ */
 import type { Node, PodSpec } from '../../api/generated/types/core-v1.ts';
 import type { KubernetesObject } from '../../api/types.ts';
 import { annotationOf, cronJobType, type Item, idOf, labelOf, marks } from '../model.ts';

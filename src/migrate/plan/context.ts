@@ -3,7 +3,7 @@ import { annotationOf, type Inventory, type MigrationOptions, marks } from '../m
 import type { Findings } from './findings.ts';
 import type { SourceRecord } from './record.ts';
 
-/** The inputs that every part of the plan reads, and the findings that it reports to. */
+/** The inputs that every part of the plan reads, and the collector of the plan's findings. */
 export interface PlanContext {
   readonly source: Inventory;
   readonly target: Inventory;

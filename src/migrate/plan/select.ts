@@ -79,7 +79,10 @@ export function selectItems(context: PlanContext): Item[] {
   });
 }
 
-/** Reports options that match nothing, so that a misspelled name does not silently select nothing. */
+/**
+ * Reports what could silently leave objects out: options that match nothing, types that cannot be listed, and
+ * unavailable aggregated APIs.
+ */
 function checkSelection({ source, target, options, findings }: PlanContext): void {
   for (const name of options.namespaces)
     if (!source.get(`namespaces/${name}`))
@@ -112,7 +115,10 @@ function checkSelection({ source, target, options, findings }: PlanContext): voi
   }
 }
 
-/** Whether the object is terminating, is recreated by its controller, or is meaningless in another cluster. */
+/**
+ * Whether the object is skipped because it is terminating, is recreated by its controller or add-on, is a pod that runs
+ * to completion, or belongs to the volume snapshot API. Warns about some of these cases.
+ */
 function isTransient(item: Item, { source, findings }: PlanContext): boolean {
   const { id, type, resource, object } = item;
   const warn = (text: string) => findings.add('warning', text, id);

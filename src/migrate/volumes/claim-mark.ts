@@ -13,7 +13,10 @@
 import type { TypedObject } from '../../api/types.ts';
 import { annotationOf, marks } from '../model.ts';
 
-/** The output of the scripts `stamp` and `checksums`. Both are empty if the files changed while they were read. */
+/**
+ * The output of the scripts `stamp` and `checksums`. Both are empty if a live volume could not be read, or if it
+ * changed during its copy.
+ */
 export interface Snapshot {
   readonly stamp: string;
   readonly checksums: string;

@@ -67,7 +67,7 @@ function read(text: string, receiver: string): BulkAnswer {
 }
 
 /**
- * Kept because it is a released export.
+ * Keeps an export of an earlier release working.
  *
  * @throws OutputError unless all events were accepted
  */

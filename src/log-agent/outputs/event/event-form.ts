@@ -61,7 +61,7 @@ function isTaken(name: string, { text, source }: LogRecord): boolean {
   return reservedNames.has(name);
 }
 
-/** The event's text, or its fields as JSON if it has only those. */
+/** Returns the event's text, or its fields as JSON if it has fields but no text. */
 export function lineOf({ text, fields }: LogRecord): string {
   return text === '' && Object.keys(fields).length > 0 ? JSON.stringify(fields) : text;
 }

@@ -1,7 +1,7 @@
 /**
  * Templates for names that depend on an event's source, such as `kube.{namespace}.{pod}`. The placeholders are `kind`,
  * `node`, `namespace`, `pod`, `container`, `tag`, `file`, `labels.NAME` and `annotations.NAME`. A missing value is
- * replaced by the source's kind (`journal`, `audit`, `event`). Pure.
+ * replaced by the source's kind, such as `container` or `journal`. Pure.
  */
 import type { LogSource } from '../../record.ts';
 

@@ -12,7 +12,7 @@ interface SourcePart {
   readonly labels: string;
   /** The metadata shared by the source's events, as JSON object members. */
   readonly metadata: string;
-  /** Names that an event's own fields cannot have. */
+  /** The reserved metadata names. An event's field with one of these names gets the prefix `field_`. */
   readonly taken: ReadonlySet<string>;
 }
 

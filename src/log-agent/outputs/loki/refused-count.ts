@@ -14,7 +14,8 @@ export function isAboutEvents(said: string): boolean {
 }
 
 /**
- * Kept because it is a released export. Counts all events as refused if the count cannot be derived from the response.
+ * Keeps an export of an earlier release working. Counts all events as refused if the count cannot be derived from the
+ * response.
  */
 export function refusedCount(said: string, records: readonly LogRecord[]): number {
   return knownRefusedCount(said, records) ?? records.length;
