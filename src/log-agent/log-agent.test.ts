@@ -97,7 +97,7 @@ describe('LogAgent', () => {
     expect(output.records[499]?.source.attempt).toBe(1);
   });
 
-  it('keeps unsent files while the receiver is down, and releases them afterwards', async () => {
+  it('keeps an unsent rotated file while the receiver is down, and deletes it once it has been sent', async () => {
     const container = writer();
     output.isAway = true;
     const agent = await start();
@@ -115,7 +115,7 @@ describe('LogAgent', () => {
     expect(existsSync(rotated)).toBe(false);
   });
 
-  it('reports exactly which lines were lost when the disk limit is exceeded', async () => {
+  it('reports the exact number of lines that were lost when the disk limit is exceeded', async () => {
     const container = writer();
     output.isAway = true;
     const totals: number[] = [];

@@ -145,7 +145,7 @@ test('submitted events are parsed, and large ones are split after the rules are 
   expect(output.texts.join('') === JSON.stringify({ big })).toBe(true);
 });
 
-test("submitted events survive a restart, and a namespace's pipeline sees only its own", async () => {
+test("submitted events survive a restart, and a namespace's pipeline gets only that namespace's events", async () => {
   const wanted = [pipeline({ sources: ['events'] }), pipeline({ sources: ['events', 'received'] }, 'shop')];
   await start(...wanted);
   for (const output of outputs.values()) output.isAway = true;

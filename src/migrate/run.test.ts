@@ -64,7 +64,7 @@ const ownedBy = ({ apiVersion, kind, metadata }: KubernetesObject) => [
   { apiVersion: apiVersion!, kind: kind!, name: metadata!.name!, uid: metadata!.uid! },
 ];
 
-test('a migration that is killed after each of its writes completes when resumed, and is safe at every point', async () => {
+test('a migration that is killed after each of its writes completes when resumed, and never leaves a runnable Job or a dangling owner reference', async () => {
   const key = (name: string) => ({ namespace: 'shop', name });
   await createNamespace('shop');
   const job = await source.create<KubernetesObject>(resources.jobs, {

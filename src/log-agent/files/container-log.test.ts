@@ -45,7 +45,7 @@ async function sentBy(log: ContainerLog): Promise<string[]> {
 }
 
 describe('ContainerLog', () => {
-  it('sends the last output of a container that ended without a line feed, though its pod stays', async () => {
+  it("sends a container's last output that lacks a line feed, even if the pod still exists", async () => {
     const log = logOf();
     writer.write(['started']);
     writer.write(['fatal: no '], 'stdout', 'P');

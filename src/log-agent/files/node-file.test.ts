@@ -138,7 +138,7 @@ it('a file is sent from its first line if its directory is created after the pip
   expect(await drain()).toEqual(['one', 'two']);
 });
 
-it('resumes from positions in the released format, which are keyed by inode and first line', async () => {
+it('resumes from positions that an earlier release saved, which are keyed by inode and first line', async () => {
   writeFileSync(`${file}.1`, 'sent 1\nunsent 1\n');
   writeFileSync(file, 'sent 2\nunsent 2\n');
   const row = (path: string, firstLine: string) => JSON.stringify(['p', `${statSync(path).ino}:${firstLine}`, 7, 7]);
@@ -158,7 +158,7 @@ it('a line longer than a block stays whole up to maxEventBytes', async () => {
   expect((await drain()).map(({ length }) => length)).toEqual([3 * blockBytes, 4]);
 });
 
-it('a pattern matches neither rotated nor compressed files', () => {
+it('a pattern yields the original names of rotated files, and ignores compressed files', () => {
   const names = [
     'a.log',
     'a.log.1',

@@ -26,7 +26,7 @@ describe('Positions', () => {
     positions.close();
   });
 
-  it('keeps positions across a kill, and keeps the gaps of deleted files until they are reported', () => {
+  it('after a kill, the position of a deleted file stays removed, but an unreported gap is kept until it is cleared', () => {
     const gap = {
       lines: 2,
       from: 'a',

@@ -22,7 +22,7 @@ test('keeps and reports logs whose pod.json fails with an I/O error', async () =
   expect(reported).toEqual([directory]);
 });
 
-test('deletes and reports logs that no pod.json identifies', async () => {
+test('deletes and reports logs that have no pod.json', async () => {
   const reported: string[] = [];
   expect(await new RemovedLogs(root).list((path) => reported.push(path))).toEqual([]);
   expect(existsSync(directory)).toBe(false);

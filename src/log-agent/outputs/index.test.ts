@@ -23,7 +23,7 @@ test.each<[object, string | undefined]>([
   [{ type: 's3', bucket: 'logs' }, 'accessKeyId is missing'],
   [{ type: 'syslog', server: 'logs:514', facility: 24 }, 'facility is 24, but must be a whole number from 0 to 23'],
   [{ type: 'toString' }, 'type must be one of forward, otlp, loki, elasticsearch, syslog, s3, file'],
-])('checkOutputConfig %j: %s', (config, problem) => {
+])('checkOutputConfig(%j) reports the problem: %s', (config, problem) => {
   const check = () => checkOutputConfig(config, 'output "main"');
   if (problem === undefined) expect(check()).toEqual(config);
   else expect(check).toThrow(problem);

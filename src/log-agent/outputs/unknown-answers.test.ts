@@ -20,7 +20,7 @@ test.each([
   ['loki', (url: string) => new LokiOutput({ type: 'loki', url }, context)],
   ['otlp', (url: string) => new OtlpOutput({ type: 'otlp', protocol: 'http', url }, context)],
   ['elasticsearch', (url: string) => new ElasticsearchOutput({ type: 'elasticsearch', url }, context)],
-])('%s keeps a batch when a proxy responds with its own page, except for status 413', async (_, create) => {
+])('%s keeps a batch when a proxy responds with its own page and a status other than 413', async (_, create) => {
   const receiver = await new HttpReceiver().listen();
   const output = create(receiver.url);
   onTestFinished(() => output.close().then(() => receiver.close()));

@@ -11,7 +11,7 @@ const mapOf = (fields: object) => Object.assign(Object.create(null), fields);
 const received = (fields: object) =>
   new EntryRecords('billing.payment', 'n').of({ timeNs: 1n, fields: mapOf(fields) }, 'i', 1n);
 
-test('every field of a received event is kept, and renamed if its name is reserved', () => {
+test('the fields of a received event are kept, and renamed if their names are reserved', () => {
   const kubernetes = mapOf({ docker_id: 'abc' });
   const fields = {
     message: 'paid',

@@ -11,7 +11,7 @@ const record = (text: string): LogRecord => ({ source, id: '1', timeNs: 1n, stre
 
 // Mounting a small file system needs root.
 test.skipIf(process.getuid?.() !== 0)(
-  'on a full disk, each record is stored whole or refused, and none is corrupted',
+  'on a full disk, a record is refused with ENOSPC, and every accepted record is stored whole',
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'trimast-spool-'));
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder]);

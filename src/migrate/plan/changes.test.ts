@@ -28,7 +28,7 @@ test('a field that was removed from the original is reported', () => {
   expect(changesSince(web('v1', 2, { paused: true }), [web('v1')], true)).toContain('differ');
 });
 
-test('a copied volume is compared with its original if no pod writes to it, and is reported as stale otherwise', () => {
+test('a copied volume is planned for comparison with its original if no pod writes to it, and is reported as stale otherwise', () => {
   const claimId = 'persistentvolumeclaims/shop/data';
   const target = [item(claimId, { metadata: copiedEarlier({ [marks.data]: 'done' }) })];
   const running = [...claim('data'), item('pods/shop/app', { spec: mounting(['data']) })];

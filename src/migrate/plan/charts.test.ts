@@ -53,7 +53,7 @@ describe('a HelmChart', () => {
     expect(findingsOf(result)).toMatch(/HelmCharts stay behind.*kube-system\/vault/);
   });
 
-  test('without a release is installed as usual', () => {
+  test('without a release is not marked to adopt a release', () => {
     const result = plan([item(chartId, { spec: {} })]);
     expect(copyOf(result, chartId).object.metadata?.annotations).not.toHaveProperty(['addons.trimast.io/adopt']);
   });

@@ -18,7 +18,7 @@ test.each([
   ['shop', 1],
   [`\${pvc.metadata.namespace}/\${pvc.metadata.name}-new`, 0],
   [`\${pv.metadata.name}`, 0],
-])('a class with the subDir %s has %i blockers', (subDir, count) => {
+])('a StorageClass with the subDir %s causes %i blockers about storage that the source uses', (subDir, count) => {
   const blockers = blockersOf(photos(share('shop/photos')), [
     nasClass({ server: 'nas.test', share: '/export/', subDir }),
   ]);

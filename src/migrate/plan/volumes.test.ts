@@ -113,7 +113,7 @@ test.each([
   ],
 ])('%s is a blocker', (_, items, target, text) => expect(blockersOf(items, { target })).toContain(text));
 
-test('a claim marked done is not planned for copying, but one marked copied is', () => {
+test('a claim in the state "done" is not planned for copying, but a claim in the state "copied" is', () => {
   const withState = (state: string) => ({ target: [item(id, { metadata: copiedEarlier({ [marks.data]: state }) })] });
   expect(plan(claim('data'), withState('done')).volumes).toEqual([]);
   expect(plan(claim('data'), withState('copied a b')).volumes).toHaveLength(1);

@@ -4,7 +4,7 @@ import type { Helper } from './helper-pods.ts';
 
 const trailerOf = (script: string) => /printf (\S+); read/.exec(script)![1]!;
 
-test("the command's exit is acknowledged only after its last byte has arrived, even if the output is split", async () => {
+test('the archive is acknowledged only after the last byte of its trailer has arrived, even if the output is split', async () => {
   let isAcknowledged = false;
   const stream: Helper['stream'] = async function* (script, _, stdin) {
     const acknowledged = Array.fromAsync(stdin!).then(() => (isAcknowledged = true));

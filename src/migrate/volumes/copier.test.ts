@@ -93,7 +93,7 @@ describe('the copier refuses a target volume before writing anything', () => {
   });
 });
 
-test('if it shares storage with the source, even when the inode numbers differ between the clusters', async () => {
+test('a target volume that shares storage with the source is refused, even if the inode numbers differ between the clusters', async () => {
   const { world, from } = filled();
   world.target.data = from;
   world.leave('data', { 'migrate.trimast.io/data': 'copying helper' });
@@ -247,7 +247,7 @@ describe('interruptions', () => {
     await expectCopy(world);
   });
 
-  test('a file that a user has added to an unfinished copy is kept', async () => {
+  test('a file that a user has added to an unfinished copy is kept unless --overwrite-volume is passed', async () => {
     const { world, to } = await killedInTar();
     shell(to, 'echo ours >added');
     await expectRefusal(world, /--overwrite-volume/);
@@ -266,7 +266,7 @@ describe('interruptions', () => {
   });
 });
 
-describe('claim annotations written by release 21eb6bf', () => {
+describe('claim annotations written by an earlier release (21eb6bf)', () => {
   const fixture = JSON.parse(readFileSync(new URL('../fixtures/claim-marks-21eb6bf.json', import.meta.url), 'utf8'));
 
   test.each(['copying', 'copied', 'done'])(

@@ -47,7 +47,7 @@ test.each([
   expect(run(scripts.stamp, to)).not.toEqual(stamp);
 });
 
-test('a truncated archive fails', () => {
+test('unpacking a truncated archive fails', () => {
   const from = volume();
   run('head -c 100000 /dev/zero >file', from);
   expect(() => run(scripts.unpack, volume(), run(scripts.pack, from).subarray(0, 51_200))).toThrow('Unexpected EOF');

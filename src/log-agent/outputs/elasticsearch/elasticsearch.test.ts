@@ -117,7 +117,7 @@ describe('refusals', () => {
     await expect(send(sampleRecords(2))).rejects.toMatchObject(expected);
   });
 
-  test('halves the batch after status 413', async () => {
+  test('delivers all events of a batch that is at first refused with status 413', async () => {
     receiver.answers.push({ status: 413 }, { status: 413 });
     await send(sampleRecords(4));
     expect(documents.size).toBe(4);

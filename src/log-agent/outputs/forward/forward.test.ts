@@ -47,7 +47,7 @@ const withTag = (records: LogRecord[]) =>
 
 describe('events arrive as they were sent', () => {
   test.each(['gzip', 'none'] as const)(
-    'with compression %s, in several chunks over one connection',
+    'with compression %s, from several sources and in several batches',
     async (compression) => {
       const { at, got } = await receiver();
       const other = { ...sampleSource, pod: 'db-0', container: 'db' };
@@ -60,7 +60,7 @@ describe('events arrive as they were sent', () => {
     },
   );
 
-  test('with TLS, a shared key and a user', async () => {
+  test('over TLS, but only with the correct shared key and password', async () => {
     const ca = await createCa('logs');
     const { certificatePem: cert, keyPem: key } = await issueCertificate(ca, {
       commonName: 'receiver',
@@ -87,7 +87,7 @@ describe('events arrive as they were sent', () => {
 });
 
 describe('when receivers fail', () => {
-  test('the next receiver gets the batch that the first one did not accept', async () => {
+  test('a batch is delivered although one of two receivers cannot store it', async () => {
     const broken = await receiver({ take: () => Promise.reject(new Error('disk full')) });
     const { at, got } = await receiver();
     await output([broken.at, at]).send(sampleRecords(5), 'b', signal);
@@ -132,7 +132,7 @@ describe('when receivers fail', () => {
     );
   });
 
-  test('a slow receiver gets a longer timeout until it succeeds', async () => {
+  test('a send to a receiver that is slower than acknowledgeTimeoutMs succeeds after a few retries', async () => {
     const taken: number[] = [];
     const take = async (records: readonly LogRecord[]) => {
       await new Promise((resolve) => setTimeout(resolve, 300));
@@ -260,7 +260,7 @@ describe('messages from other agents', () => {
     expect((await exchange(Buffer.concat([header, packed]))).texts).toEqual(['one', 'two']);
   });
 
-  test('invalid input closes the connection without delivering events', async () => {
+  test('invalid input delivers no events and is not acknowledged', async () => {
     expect(await exchange(Buffer.from('GET / HTTP/1.1\r\n\r\n'))).toMatchObject({ texts: [], acks: [] });
   });
 });

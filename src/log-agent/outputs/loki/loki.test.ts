@@ -64,7 +64,7 @@ test("an event's field does not override the metadata of its source", async () =
   );
 });
 
-test('a lone surrogate is replaced, so that the batch is accepted', async () => {
+test('a lone surrogate in the text or in a field is replaced with U+FFFD', async () => {
   await send([sampleRecord(0, { text: 'cut \ud83d', fields: { user: '\udc00' } })]);
   expect(receiver.received[0]!.body.toString()).not.toMatch(/\\ud/i);
   expect(pushed()[0][0].values[0]).toEqual([
@@ -79,7 +79,7 @@ test('an empty line is sent as an empty line', async () => {
   expect(pushed()[0][0].values[0][1]).toBe('');
 });
 
-test('large batches are split', async () => {
+test('all lines of a batch above maxRequestBytes arrive in order, with the configured labels', async () => {
   await send(sampleRecords(20), { maxRequestBytes: 2_000, labels: { app: '{labels.app}' } });
   const values = pushed().flatMap(([{ stream, values }]) => {
     expect(stream).toEqual({ app: 'web' });
@@ -139,7 +139,7 @@ test('counts only the oversized line of a batch as dropped', async () => {
   await expect(send(records)).rejects.toMatchObject({ isTemporary: false, refusedCount: 1 });
 });
 
-test('an event with too much metadata is sent as text, and the others as they are', async () => {
+test('an event with too much structured metadata is sent with its fields in the line', async () => {
   const refusal = { status: 400, body: `stream '{a="b"}' has structured metadata too large` };
   receiver.usual = ({ body }) => (body.includes('"big":"') ? refusal : { status: 204 });
   await send([sampleRecord(0), sampleRecord(1, { text: 'wide', fields: { big: 'x' } })]);

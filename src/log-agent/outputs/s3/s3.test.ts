@@ -53,7 +53,7 @@ test('small batches are spaced by a pause, and large ones are not', async () => 
   expect(server.objects.size).toBe(2);
 });
 
-test("the signature covers the endpoint's path", async () => {
+test('objects are stored below the path of the endpoint URL', async () => {
   output = open(0, '/storage');
   await output.send(sampleRecords(1), 'a', signal);
   expect([...server.objects.keys()]).toEqual([expect.stringMatching(/^storage\/bucket\//)]);

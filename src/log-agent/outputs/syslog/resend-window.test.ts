@@ -3,7 +3,7 @@ import { ResendWindow } from './resend-window.ts';
 
 const chunk = (text: string, resends = 0) => ({ frames: Buffer.from(text), resends });
 
-test('resends minutes of data after a reset, but only seconds after an orderly close', () => {
+test('resends data written minutes before a reset, but only the last seconds of data before an orderly close', () => {
   const window = new ResendWindow();
   window.add(chunk('ancient'), 0);
   window.add(chunk('old'), 3_000_000);

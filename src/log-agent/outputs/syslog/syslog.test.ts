@@ -94,7 +94,7 @@ test('an unreachable server is a temporary error', async () => {
   });
 });
 
-test('a long event is split into frames that rsyslog accepts, and nothing of it is lost', async () => {
+test("a long event is split into frames below rsyslog's limit of 200,000 bytes, and none of its text is lost", async () => {
   const text = '€😀'.repeat(30_000);
   const pieces: Buffer[] = [];
   const server = createServer((socket) => socket.on('data', (piece: Buffer) => pieces.push(piece)));
