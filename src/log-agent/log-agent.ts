@@ -69,7 +69,8 @@ export interface RemovedPod extends Pick<LoggedPod, 'namespace' | 'name' | 'uid'
   readonly removedAtMs: number;
 }
 
-const missingReason = 'the node deleted log files before they were sent: see unsentLogMaxBytes';
+const missingReason =
+  'the node deleted log files before they were sent, usually because they exceeded housekeeping.unsentLogMaxBytes';
 
 export class LogAgent {
   readonly #options: LogAgentOptions;
@@ -96,7 +97,10 @@ export class LogAgent {
     const { dataDir, logsRoot } = options;
     mkdirSync(dataDir, { recursive: true, mode: 0o700 });
     this.#positions = new Positions(join(dataDir, 'positions.jsonl'), (error) =>
-      options.logger.warn({ err: error }, 'log positions not saved: a restart would send lines again'),
+      options.logger.warn(
+        { err: error },
+        'cannot save the log positions; after a restart, some lines may be sent again',
+      ),
     );
     this.#notes = new PipelineNotes(this.#positions);
     this.#patterns = new PatternWatcher(options.clock, options.logger, () => this.#findNodeFiles());
@@ -160,7 +164,7 @@ export class LogAgent {
   async take(kind: SpooledKind, records: readonly LogRecord[]): Promise<void> {
     await this.#firstSet.promise;
     const isWanted = [...this.#pipelines.values()].some(({ pipeline }) => takesOther(pipeline, { kind }, []));
-    if (!isWanted) throw new Error(`no LogPipeline has the source "${sourceOfKind[kind]}"`);
+    if (!isWanted) throw new Error(`no LogPipeline reads the source "${sourceOfKind[kind]}"`);
     const container = spoolOf(this.#options.dataDir, kind);
     const spool = this.#spools.get(kind) ?? new Spool(container.folder, this.files);
     this.#spools.set(kind, spool);
@@ -183,7 +187,7 @@ export class LogAgent {
         if (this.#pipelines.get(name)?.containers.has(file) || this.#notes.isNewFile(name, file)) continue;
         await new NodeFile({ file, pipeline: name, positions: this.#positions })
           .markStart()
-          .catch((error) => logger.warn({ err: error, file }, 'cannot read a node file; retrying later'));
+          .catch((error) => logger.warn({ err: error, file }, 'cannot read a node log file; retrying later'));
       }
     }
   }

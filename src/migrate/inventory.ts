@@ -84,7 +84,9 @@ async function resourcesOf(client: Reader, side: string): Promise<DiscoveredReso
     throw new MigrationError(`cannot read the ${side} cluster`, { cause });
   });
   if (!found.some(({ resource }) => resource === 'namespaces'))
-    throw new MigrationError(`the ${side} cluster has no aggregated discovery: it must run Kubernetes 1.27 or later`);
+    throw new MigrationError(
+      `the ${side} cluster does not support aggregated discovery: it must run Kubernetes 1.27 or later`,
+    );
   return found;
 }
 
@@ -100,7 +102,10 @@ async function readInventory(
   let total = 0;
   const count = (more: number) => {
     total += more;
-    if (total > maxObjects) throw new MigrationError(`the ${side} cluster has more than ${maxObjects} objects`);
+    if (total > maxObjects)
+      throw new MigrationError(
+        `the ${side} cluster has more than ${maxObjects} objects, which is the limit for a migration`,
+      );
   };
   const read = async (resource: DiscoveredResource) => {
     const type = qualifiedResource(resource);

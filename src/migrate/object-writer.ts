@@ -43,7 +43,7 @@ export class ObjectWriter {
     } else if (copy.item.type === 'serviceaccounts' && copy.item.name === 'default') {
       await retrying(() => this.#completeAccount(copy));
     } else {
-      this.#warn(`${copy.id} has appeared in the target meanwhile, and is kept`);
+      this.#warn(`${copy.id} was not copied, because another client has just created it in the target`);
     }
     return object;
   }
@@ -118,7 +118,7 @@ export class ObjectWriter {
     const hasOwnStatus = isJob ? isJobFinished(object as Job) : item.type === cronJobType && !specOf(object).suspend;
     if (status && !hasOwnStatus) object = await this.#client.update(item.resource, { ...object, status }, 'status');
     if (isJob && resume && !isJobFinished(object as Job))
-      throw new MigrationError('the target rejected its finished status, so it stays suspended');
+      throw new MigrationError("the target did not keep the Job's finished status, so the Job stays suspended");
     // Restore the field managers. Otherwise server-side apply, as used by Helm 4 or Flux, would conflict with the
     // migration on every field.
     const managedFields = item.object.metadata?.managedFields?.filter(({ subresource }) => subresource !== 'status');

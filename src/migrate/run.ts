@@ -121,7 +121,7 @@ async function forEach(
   if (failures.length === 0) return;
   const listed = failures.slice(0, maxListedFailures).join('\n');
   throw new MigrationError(
-    `the migration stopped at "${stage}", because the target did not accept these:\n${listed}\nCorrect or --exclude them, and migrate again`,
+    `the migration stopped at "${stage}", because the target did not accept these objects:\n${listed}\nCorrect them or skip them with --exclude, and migrate again`,
   );
 }
 

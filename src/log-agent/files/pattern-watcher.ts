@@ -58,7 +58,7 @@ export class PatternWatcher {
       if (files.length <= maxFilesPerPattern) return files;
       this.#logger.warn(
         { pattern, files: files.length, maxFilesPerPattern },
-        'a pattern matches too many files; the rest are not read',
+        'a nodeFiles pattern matches too many files; those beyond the limit are not read',
       );
       // Prefer the files that are already being read.
       const before = new Set(this.filesOf(pattern));

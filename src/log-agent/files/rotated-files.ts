@@ -39,7 +39,8 @@ export async function inspectFiles<T>(
       .join();
   let listed = await list(path);
   for (let attempt = 0; listed; attempt++) {
-    if (attempt === maxAttempts) throw new Error(`the rotated files of ${path} keep changing`);
+    if (attempt === maxAttempts)
+      throw new Error(`cannot list the rotated files of ${path}, because they keep changing`);
     const opened: OpenFile[] = [];
     try {
       for (const file of listed) {

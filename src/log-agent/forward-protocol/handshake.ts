@@ -12,7 +12,7 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { MsgpackReader, type MsgpackValue, MsgpackWriter } from '../../lib/msgpack/index.ts';
 
-export const signInRefused = 'it refused the sign-in';
+export const signInRefused = 'the receiver refused the credentials';
 
 export interface ForwardCredentials {
   readonly sharedKey: string;
@@ -58,10 +58,12 @@ export function writePing(
   writer.text(username === '' ? '' : digest(auth, username, password));
   const problemOf = (pong: Buffer) => {
     const [name, isAccepted, reason, server, proof] = parts(pong);
-    if (String(name) !== 'PONG') return 'it did not reply to the shared-key handshake with a PONG';
+    if (String(name) !== 'PONG') return 'the receiver did not reply to the shared-key handshake with a PONG';
     if (isAccepted !== true) return `${signInRefused}: ${String(reason)}`;
     const expected = digest(salt, bytesOf(server), nonce, sharedKey);
-    return isSameDigest(String(proof), expected) ? undefined : 'it does not know the shared key';
+    return isSameDigest(String(proof), expected)
+      ? undefined
+      : 'the receiver did not prove that it knows the shared key';
   };
   return { ping: writer.take(), problemOf };
 }

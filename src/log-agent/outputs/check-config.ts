@@ -37,7 +37,7 @@ const protocols: { readonly [K in OutputConfig['type']]: Protocol<Extract<Output
     fields: forwardFields,
     problem: ({ tag, username, sharedKey }) =>
       wrongTemplate({ tag }) ??
-      (username !== undefined && sharedKey === undefined ? 'username needs a sharedKey, too' : undefined),
+      (username !== undefined && sharedKey === undefined ? 'username requires sharedKey to be set' : undefined),
   },
   otlp: { fields: otlpFields, problem: httpProblem },
   loki: {

@@ -2,14 +2,14 @@
 import { OutputError } from './output.ts';
 
 const known: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'nothing is listening there',
-  ECONNRESET: 'the connection broke',
-  EPIPE: 'the connection broke',
-  ETIMEDOUT: 'no response in time',
-  ENOTFOUND: 'no such name',
-  EAI_AGAIN: 'the name could not be looked up',
-  EHOSTUNREACH: 'no route to that address',
-  ENETUNREACH: 'no route to that address',
+  ECONNREFUSED: 'the connection was refused',
+  ECONNRESET: 'the connection was closed unexpectedly',
+  EPIPE: 'the connection was closed unexpectedly',
+  ETIMEDOUT: 'the connection timed out',
+  ENOTFOUND: 'the host name was not found',
+  EAI_AGAIN: 'the DNS lookup failed temporarily',
+  EHOSTUNREACH: 'the host is unreachable',
+  ENETUNREACH: 'the network is unreachable',
   ERR_IP_BLOCKED:
     'a LogPipeline outside kube-system may not send to a loopback, link-local, multicast, broadcast, unspecified or cloud metadata address',
 };

@@ -51,7 +51,7 @@ export class ForwardReceiver {
   #waitingBytes = 0;
 
   constructor(options: ForwardReceiverOptions) {
-    if (options.users && options.sharedKey === undefined) throw new Error('users need a sharedKey, too');
+    if (options.users && options.sharedKey === undefined) throw new Error('"users" requires "sharedKey" to be set');
     this.#options = options;
     const accept = (socket: Socket) => void this.#serve(socket);
     const { tls } = options;
@@ -129,7 +129,8 @@ export class ForwardReceiver {
         }
         this.#waitingBytes += frames.waitingBytes - counted;
         counted = frames.waitingBytes;
-        if (this.#waitingBytes > maxWaitingBytes) throw new Error('unfinished messages take too much memory');
+        if (this.#waitingBytes > maxWaitingBytes)
+          throw new Error('the incomplete messages of all senders together exceed the memory limit');
       }
     } finally {
       clearTimeout(late);
@@ -156,7 +157,7 @@ export class ForwardReceiver {
       records = [];
     }
     if (records.length > 0) await take(records);
-    if (skipped > 0) logger.warn({ tag, skipped }, 'skipped entries from a sender that are not valid events');
+    if (skipped > 0) logger.warn({ tag, skipped }, 'skipped invalid entries in a forward protocol message');
     if (chunk === undefined) return undefined;
     const writer = new MsgpackWriter();
     writer.map(1);

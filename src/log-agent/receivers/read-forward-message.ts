@@ -55,7 +55,7 @@ export async function readForwardMessage(bytes: Buffer, maxUnpackedBytes: number
   // Read strings as bytes, because old senders encode the binary packed entries as a string.
   const head = new MsgpackReader(bytes, 'bytes');
   const size = head.enterArray();
-  if (!size || !head.isAtBytes) throw new MsgpackError('a message is not a list that begins with a tag');
+  if (!size || !head.isAtBytes) throw new MsgpackError('the message is not an array that begins with a tag');
   const tag = String(head.read());
   if (head.isAtBytes) {
     const packed = head.read() as Buffer;

@@ -197,7 +197,9 @@ export class Shipper {
         if (signal.aborted) return false;
         const isLate = late.signal.aborted;
         if (isLate) this.#patience.wasLate();
-        const problem = isLate ? `no answer within ${limitMs / 1000} s` : this.#problemOf(error as Error);
+        const problem = isLate
+          ? `the batch was not confirmed within ${limitMs / 1000} s`
+          : this.#problemOf(error as Error);
         const details = error instanceof OutputError ? error : undefined;
         const isTemporary = details?.isTemporary ?? true;
         const count = details?.refusedCount || (isTemporary ? 0 : rest.length);
@@ -222,10 +224,10 @@ export class Shipper {
   #problemOf(error: Error): string {
     const { hidesReplies, logger } = this.#options;
     if (!hidesReplies) return error.message;
-    const problem = error instanceof OutputError ? error.summary : 'the output failed';
+    const problem = error instanceof OutputError ? error.summary : "the output failed; see the agent's log";
     if (problem !== error.message && problem !== this.#loggedProblem) {
       this.#loggedProblem = problem;
-      logger.warn({ problem: error.message.slice(0, maxLoggedLength) }, 'a log receiver did not accept a batch');
+      logger.warn({ problem: error.message.slice(0, maxLoggedLength) }, 'cannot send a batch to a log receiver');
     }
     return problem;
   }

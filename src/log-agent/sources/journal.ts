@@ -58,7 +58,7 @@ export class JournalReader {
     try {
       await this.#follow();
     } catch (error) {
-      logger.warn({ err: error }, 'cannot read the journal; retrying later');
+      logger.warn({ err: error }, 'cannot read or store journal entries; retrying later');
     }
     if (this.#isStopped) return;
     this.#cancelTimer = clock.setTimer(retryMs, () => {

@@ -63,7 +63,12 @@ export function checkChanges(copies: readonly Copy[], { source, target, options,
     const { id, item, present } = copy;
     if (!present || isHistory(item, source) || !hasChanged(copy, present)) continue;
     if (disposable.test(item.type)) findings.add('warning', text, id);
-    else findings.add('warning', 'These differ from their earlier copies. Make the same change in the target', id);
+    else
+      findings.add(
+        'warning',
+        'These objects differ from their earlier copies, which are not updated. Apply the changes in the target yourself',
+        id,
+      );
   }
   for (const { id, type, namespace, object } of target.items) {
     const isSelected = !namespace || options.namespaces.length === 0 || options.namespaces.includes(namespace);
@@ -71,6 +76,6 @@ export function checkChanges(copies: readonly Copy[], { source, target, options,
     // have created without an original.
     const isCopy = isOurs(object, source) && !object.metadata?.ownerReferences?.length && type !== classType;
     if (isSelected && isCopy && !source.get(id) && !source.unreadable.has(type))
-      findings.add('warning', 'These were copied earlier, and the source no longer has them', id);
+      findings.add('warning', 'These objects were copied earlier, but the source no longer has them', id);
   }
 }

@@ -53,7 +53,8 @@ export function selectCharts(context: PlanContext, { isLeftOut, isIncluded }: Us
       continue;
     }
     for (const item of [chart, config]) if (item) staying.add(item.id);
-    const text = 'HelmCharts stay behind with a part that is not selected. Nothing upgrades the rest of their releases';
+    const text =
+      'HelmCharts stay behind, because they or objects that they need are not selected. The copied parts of their releases will not be upgraded';
     const isAnySelected = [chart, ...revisionsOf(chart, source)].some((item) => !isLeftOut(item));
     if (isAnySelected) findings.add('warning', text, missing === chart ? chart.id : `${chart.id} (${missing.id})`);
   }

@@ -73,7 +73,7 @@ export function volumeConflict(claim: Item, volume: PersistentVolume, clusters: 
   const isOnNode = location?.host === 'node';
   const twin = inSource(location, source);
   if (twin && (!isOnNode || shareMachine(clusters)))
-    return `PersistentVolume ${name} is the same storage as ${twin.metadata?.name} of the source`;
+    return `PersistentVolume ${name} uses the same storage as PersistentVolume ${twin.metadata?.name} of the source`;
   const namesake = source.get(`persistentvolumes/${name}`)?.object as PersistentVolume | undefined;
   const owner = namesake?.spec?.claimRef;
   if (owner && !isFor(namesake, claim))
@@ -87,7 +87,10 @@ export function volumeConflict(claim: Item, volume: PersistentVolume, clusters: 
       contains(location, locationOf(other)) &&
       (!isOnNode || isDeepStrictEqual(volume.spec?.nodeAffinity, other.spec?.nodeAffinity)),
   );
-  return neighbor && `PersistentVolume ${name} is the same storage as ${neighbor.metadata?.name} of the target`;
+  return (
+    neighbor &&
+    `PersistentVolume ${name} uses the same storage as PersistentVolume ${neighbor.metadata?.name} of the target`
+  );
 }
 
 /**
@@ -101,7 +104,7 @@ export function checkNewVolume(claim: Item, className: string, context: PlanCont
   const block = (reason: string) =>
     findings.add(
       'blocker',
-      'Claims would get storage that is in use. Give each an empty volume with --storage-class or a claimRef, or --exclude it and create it yourself',
+      'Claims would get storage that is in use. Give each claim an empty volume with --storage-class or a claimRef, or skip the claim with --exclude and create it yourself',
       `${claim.id}: ${reason}`,
     );
   const free = volumesOf(target).filter(
@@ -115,13 +118,16 @@ export function checkNewVolume(claim: Item, className: string, context: PlanCont
   for (const volume of chosen ? [chosen] : free) {
     const conflict = volumeConflict(claim, volume, context);
     const text =
-      'Claims may get a path that the source uses too. Pass --check-volumes to see if it is the same storage';
+      'Claims may get a host path that the source also uses. Pass --check-volumes to test whether that path leads to the same storage in both clusters';
     if (conflict) block(conflict);
     else if (inSource(locationOf(volume), source)) findings.add('warning', text, claim.id);
   }
   const storageClass = target.get(`${classType}/${className}`)?.object as StorageClass | undefined;
   const twin = chosen ? undefined : inSource(provisionedAt(storageClass, claim), source);
-  if (twin) block(`class ${className} leads to the same storage as ${twin.metadata?.name} of the source`);
+  if (twin)
+    block(
+      `StorageClass ${className} would use the same storage as PersistentVolume ${twin.metadata?.name} of the source`,
+    );
   return reserved ? undefined : chosen?.metadata?.name;
 }
 

@@ -27,7 +27,7 @@ export function checkTraefikConfig(selected: ReadonlySet<string>, { source, opti
   );
   const unknown = valuesSecrets.map(({ name }) => `the values in the Secret kube-system/${name}`);
   const lost =
-    'The HelmChartConfig kube-system/traefik has no effect in the target, so sites that it protects are open there';
+    'The HelmChartConfig kube-system/traefik has no effect in the target, so any access restrictions that it sets are lost';
   const remedy =
     'Set these values on the ingress add-on (see docs/use/website.md), and confirm with --drop-traefik-config';
   for (const subject of [...[...access, ...unknown].map((one) => `MAY RESTRICT ACCESS: ${one}`), ...other])

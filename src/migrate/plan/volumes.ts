@@ -47,7 +47,11 @@ export function planVolumes(copies: readonly Copy[], storage: StoragePlan, conte
   const overwritten = withData.filter((copy) => copy.present && isOverwritten(copy, context));
   for (const name of context.options.overwrite ?? [])
     if (!overwritten.some(({ id }) => id === `${claimType}/${name}`))
-      findings.add('blocker', '--overwrite-volume: no earlier run has copied such a claim. Write NAMESPACE/NAME', name);
+      findings.add(
+        'blocker',
+        '--overwrite-volume takes the NAMESPACE/NAME of a selected claim that an earlier run has copied. These values match no such claim',
+        name,
+      );
   for (const { id } of overwritten)
     findings.add('warning', "The target's files in these claims are DELETED if they differ from the source's", id);
   checkWriters(new Set([...pending.keys(), ...overwritten.map(({ id }) => id)]), storage, context);

@@ -21,5 +21,5 @@ export async function* readArchive(helper: Pick<Helper, 'stream'>, claim: string
     if (tail.equals(trailer)) arrival.resolve();
     yield chunk;
   }
-  if (!tail.equals(trailer)) throw new MigrationError('the source cut its archive short: migrate again');
+  if (!tail.equals(trailer)) throw new MigrationError('the archive from the source is truncated: migrate again');
 }

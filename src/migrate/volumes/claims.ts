@@ -68,7 +68,7 @@ export class Claims {
     const writer = (await podsBeside(claim, this.#source)).find((pod) => writesTo(pod, claim.name));
     if (writer)
       throw new MigrationError(
-        `pod ${writer.metadata?.name} has started on volume ${nameOf(claim)} in the source. Stop it and migrate again`,
+        `pod ${writer.metadata?.name} can write to volume ${nameOf(claim)} in the source. Stop the pod and migrate again`,
       );
   }
 

@@ -25,7 +25,7 @@ import { scripts } from './scripts.ts';
 import { enlargedMib, formatBytes, type Usage } from './size.ts';
 import { decide, explain } from './verdict.ts';
 
-const sameStorage = 'its volume in the target is the same storage as';
+const sameStorage = 'the target volume uses the same storage as';
 const giveAnother = 'Delete the claim in the target, and give it a volume of its own, for example with --storage-class';
 
 export interface CopierParts {
@@ -96,7 +96,7 @@ export class VolumeCopier {
       await this.#reading(group.volumes, [], async (readings) => {
         for (const { claim, from } of readings)
           for (const identity of await from.emptyDirectories())
-            taken.set(identity, [{ identity, name: `${nameOf(claim.item)} of the source` }]);
+            taken.set(identity, [{ identity, name: `volume ${nameOf(claim.item)} of the source` }]);
         for (const reading of readings) await this.#createClaim(reading);
         if (await this.#isCurrent(readings)) return void this.#current.add(group);
         for (const { claim } of readings) {
@@ -109,7 +109,7 @@ export class VolumeCopier {
         await this.#writing(group, readings, async (pair) => {
           try {
             await this.#examine(pair);
-            const name = `${nameOf(pair.claim.item)} of the target`;
+            const name = `volume ${nameOf(pair.claim.item)} of the target`;
             roots.set(pair.claim, { identity: await pair.to.identity(), extId: await pair.to.extId(), name });
           } catch (error) {
             if (!(error instanceof Refused)) throw error;
@@ -126,7 +126,8 @@ export class VolumeCopier {
       else taken.set(root.identity, [...alike, root]);
     }
     const lines = [...refusals].map(([{ item }, reason]) => `  volume ${nameOf(item)}: ${reason}`);
-    if (lines.length > 0) throw new MigrationError(`this run has copied no volume:\n${lines.join('\n')}`);
+    if (lines.length > 0)
+      throw new MigrationError(`this run copied no data, because it refused these volumes:\n${lines.join('\n')}`);
   }
 
   async copyGroup(group: VolumeGroup): Promise<void> {
@@ -151,7 +152,7 @@ export class VolumeCopier {
       if (stamp !== '' && stamp === this.#claims.markOf(item).record?.source.stamp) continue;
       if (!this.#parts.copyLive)
         throw new MigrationError(
-          `volume ${nameOf(item)} has changed in the source since it was copied. Stop what writes to it, and migrate again`,
+          `volume ${nameOf(item)} has changed in the source since it was copied. Stop whatever writes to it, and migrate again`,
         );
       this.stale.push(id);
     }
@@ -212,7 +213,7 @@ export class VolumeCopier {
     if (sizeMib) {
       const reason = `its ${formatBytes(usage.bytes)} in ${usage.files} files need more than ${requests.storage}`;
       this.#parts.warn(
-        `claim ${nameOf(claim.item)} gets ${sizeMib}Mi, because ${reason}. Raise the size in its chart or manifest too`,
+        `claim ${nameOf(claim.item)} is enlarged to ${sizeMib}Mi, because ${reason}. Raise the size in its chart or manifest too`,
       );
       requests.storage = `${sizeMib}Mi`;
     }
@@ -249,7 +250,7 @@ export class VolumeCopier {
     const conflict = clusters && volumeConflict(item, await this.#claims.volumeOf(item), clusters);
     if (conflict) throw await this.#notOurs(claim, `${conflict}. ${giveAnother}`);
     if ((await from.contains(await to.identity())) || (await to.contains(await from.identity())))
-      throw await this.#notOurs(claim, `${sameStorage} in the source. ${giveAnother}`);
+      throw await this.#notOurs(claim, `${sameStorage} the source volume. ${giveAnother}`);
 
     const isWritten = mark.state === 'copied' || mark.state === 'done';
     const [source, target, isSourceEmpty, isTargetEmpty, authorship] = await Promise.all([
@@ -295,7 +296,7 @@ export class VolumeCopier {
       await this.#finish(pair, examined.source, examined.target, state === 'done');
       return tell('copied earlier, and unchanged');
     }
-    if (state === 'copied' || state === 'done') tell('has changed in the source since it was copied');
+    if (state === 'copied' || state === 'done') tell('has changed in the source or the target since it was copied');
     const before = await snapshotOf(from, id, this.#sources);
     await this.#clear(pair, examined);
     tell(`copying ${formatBytes(usage.bytes)} in ${usage.files} files`);
@@ -307,7 +308,7 @@ export class VolumeCopier {
     if (!isEqual && !copyLive) {
       const what = theirs.split('\n')[0] === ours.split('\n')[0] ? 'contents' : 'names, owners, modes or times';
       throw new MigrationError(
-        `the ${what} of its files differ after the copy. Does something outside the cluster write to it?`,
+        `the ${what} of its files differ after the copy. Check whether something outside the cluster writes to the volume`,
       );
     }
     if (!isEqual) warn(`volume ${nameOf(item)} changed while it was copied, so the copy is NOT verified`);
@@ -323,10 +324,13 @@ export class VolumeCopier {
     const isShared = await from.hasJournal();
     if (isShared || (await to.stamp()) !== target.stamp) {
       if (verdict === 'copy') await to.run(scripts.removeJournal);
-      if (!isShared) throw new MigrationError('something writes to it in the target. Stop that and migrate again');
+      if (!isShared)
+        throw new MigrationError(
+          'the target volume changed after it was checked. Stop whatever writes to it, and migrate again',
+        );
       throw await this.#notOurs(
         claim,
-        `${sameStorage} in the source, or the source is an unfinished copy. ${giveAnother}`,
+        `${sameStorage} the source volume, or the source volume is itself an unfinished copy. ${giveAnother}`,
       );
     }
     await this.#claims.mark(claim.item, `copying ${to.helper.name}`, undefined);
@@ -355,7 +359,7 @@ async function snapshotOf(volume: MountedVolume, id: string, latest: Map<string,
 }
 
 function inUse(pod: string, claim: string): string {
-  return `the target may lack the source's current data, and pod ${pod} uses it in the target. To copy it, stop that pod's workload and migrate again. To keep the target's files, pass --exclude persistentvolumeclaims/${claim}`;
+  return `the volume may lack the source's current data, but pod ${pod} uses it in the target. To copy the data, stop that pod's workload and migrate again. To keep the target's files, pass --exclude persistentvolumeclaims/${claim}`;
 }
 
 function placeOn(nodes: readonly string[]): Partial<PodSpec> {

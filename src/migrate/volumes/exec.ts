@@ -45,7 +45,7 @@ export async function* exec(access: ClusterAccess, pod: ObjectKey, options: Exec
     let body = '';
     response.on('data', (chunk) => (body = (body + chunk).slice(0, maxErrorChars)));
     response.on('close', () =>
-      fail(`exec was refused with ${response.statusCode}: ${parseStatus(body)?.message ?? body}`),
+      fail(`the exec request was refused with status ${response.statusCode}: ${parseStatus(body)?.message ?? body}`),
     );
   });
   socket.on('error', (error) => fail(error.message));

@@ -27,7 +27,7 @@ export class MountedVolume {
     // A count of 0 means that the script failed, because the root directory itself counts as a file.
     if (!files || !Number.isInteger(bytes))
       throw new MigrationError(
-        `cannot measure volume ${this.#claim}. Check that root can read it, and that the image has GNU findutils and coreutils (--helper-image)`,
+        `cannot measure volume ${this.#claim}. Check that root can read it, and that the helper image has GNU findutils and coreutils (see --helper-image)`,
       );
     return { bytes: bytes!, files };
   }

@@ -72,7 +72,7 @@ export const scripts = {
   findJournal: search(`-name ${journalName} -printf found -quit`),
   removeJournal: `if [ -e ${journal} ]; then ${keepingRootTime(`find ${journal} -delete`)}; sync -f .; fi`,
   clear,
-  clearOwn: `${accounted}; is_accounted || { echo 'it has files that this migration did not write' >&2; exit 1; }; ${clear}`,
+  clearOwn: `${accounted}; is_accounted || { echo 'the target volume has files that this migration did not write' >&2; exit 1; }; ${clear}`,
   /**
    * Extracts the archive. tar writes each name to the journal before it creates the file. `cat` reads the archive's
    * padding, so the sender is not cut off.

@@ -51,17 +51,17 @@ export function decide({ mark, source, target, isAccounted, sourceUid, overwrite
  */
 export function explain(refusal: Refusal, name: string): string {
   const keep = `--exclude persistentvolumeclaims/${name}`;
-  const choice = `To DELETE the target's files and copy the source's, stop its pods in the target and pass --overwrite-volume ${name}. To keep the target's, pass ${keep}`;
+  const choice = `To DELETE the target's files and copy the source's, stop the pods that use the target volume and pass --overwrite-volume ${name}. To keep the target's files, pass ${keep}`;
   switch (refusal) {
     case 'occupied':
-      return `its volume in the target is not empty, and this migration did not write those files. Delete the claim in the target, and give it an empty volume, for example with --storage-class. To use the files as they are, pass ${keep}`;
+      return `the target volume is not empty, and this migration did not write its files. Delete the claim in the target, and give the claim an empty volume, for example with --storage-class. To use the files as they are, pass ${keep}`;
     case 'unaccounted':
-      return `its unfinished copy has files that this migration cannot prove to be its own. ${choice}`;
+      return `the unfinished copy in the target has files that this migration may not have written. ${choice}`;
     case 'diverged':
-      return `the target does not have the source's current data, and may have changed since it was copied. ${choice}`;
+      return `the target volume does not have the source's current data, and may have changed since it was copied. ${choice}`;
     case 'replaced':
-      return `its claim was recreated in the source, so the target may have the only copy of the old one. ${choice}`;
+      return `the claim was recreated in the source, so the target may have the only copy of the old claim's data. ${choice}`;
     case 'emptied':
-      return `it is empty in the source, so the target may have the only copy. ${choice}`;
+      return `the volume is empty in the source, so the target may have the only copy of its data. ${choice}`;
   }
 }

@@ -12,9 +12,12 @@ export interface TlsConfig {
 }
 
 export const tlsFields = {
-  ca: { type: 'text', meaning: 'Trusted CA certificates, PEM.', default: "the machine's" },
-  cert: { type: 'text', meaning: "The agent's certificate, PEM, for receivers that ask for one." },
-  key: { type: 'text', meaning: 'The private key of that certificate, PEM.' },
+  ca: { type: 'text', meaning: 'The CA certificates to trust, in PEM format.', default: "the machine's" },
+  cert: {
+    type: 'text',
+    meaning: "The agent's client certificate in PEM format, for receivers that require mutual TLS.",
+  },
+  key: { type: 'text', meaning: 'The private key of the client certificate, in PEM format.' },
 } satisfies FieldsOf<TlsConfig>;
 
 export function trustOf({ ca, cert, key }: TlsConfig = {}): Trust {

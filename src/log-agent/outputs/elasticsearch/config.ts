@@ -12,19 +12,28 @@ export interface ElasticsearchConfig extends HttpConfig {
 export const elasticsearchDefaults = { index: 'logs-kubernetes-{namespace}', maxRequestBytes: 10_000_000 } as const;
 
 export const elasticsearchFields = {
-  type: { type: 'text', values: ['elasticsearch'], required: true, meaning: 'Which protocol; for OpenSearch, too.' },
+  type: {
+    type: 'text',
+    values: ['elasticsearch'],
+    required: true,
+    meaning: 'The output type. Use it for OpenSearch too.',
+  },
   ...httpFields,
   index: {
     type: 'text',
-    meaning: 'Data stream or index, by source. Elasticsearch makes a data stream of each name like `logs-*-*`.',
+    meaning:
+      'Template for the name of the data stream or index. Elasticsearch creates a data stream for names that match `logs-*-*`.',
     default: `"${elasticsearchDefaults.index}"`,
   },
-  apiKey: { type: 'text', meaning: 'API key, as Elasticsearch shows it encoded, instead of a user.' },
+  apiKey: {
+    type: 'text',
+    meaning: 'The Base64-encoded Elasticsearch API key, as an alternative to username and password.',
+  },
   maxRequestBytes: {
     type: 'number',
     min: 1_000,
     max: 100 << 20,
-    meaning: 'Larger batches are split; measured before compression.',
+    meaning: 'The maximum request size before compression. Larger batches are split.',
     default: String(elasticsearchDefaults.maxRequestBytes),
   },
 } satisfies FieldsOf<ElasticsearchConfig>;
@@ -32,6 +41,6 @@ export const elasticsearchFields = {
 /** Rejects index names for which the server would refuse every event. */
 export function indexProblem({ index }: ElasticsearchConfig): string | undefined {
   return index !== undefined && /^(?:$|[-_+])/.test(index)
-    ? 'index must not be empty or begin with -, _ or +'
+    ? 'index must not be empty or begin with "-", "_" or "+"'
     : undefined;
 }

@@ -62,7 +62,7 @@ export class ElasticsearchOutput implements LogOutput {
     const body = encodeSafely(records, (some) => this.#encode(some));
     const { receiver } = this.#sender;
     if (body.length > this.#maxBytes && records.length > 1)
-      throw new TooLargeError(`${receiver}: ${body.length} bytes are too many for one request`);
+      throw new TooLargeError(`${receiver}: a request of ${body.length} bytes exceeds maxRequestBytes`);
     const answer = await this.#sender.post(body, 'application/x-ndjson', signal);
     if (answer.status !== 200) throw this.#sender.refusal(answer);
     return failedItems(answer.body.toString(), receiver, records.length);

@@ -21,7 +21,7 @@ export const fileFields = {
     type: 'number',
     min: 1,
     max: largest,
-    meaning: 'At this size the file is rotated to `PATH.1`.',
+    meaning: 'The file is rotated to `PATH.1` before a batch would make it larger than this.',
     default: `${fileDefaults.maxBytes} (100 MiB)`,
   },
   maxFiles: {

@@ -69,7 +69,7 @@ export class FileOutput implements LogOutput {
     const file = await open(this.#path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0o640);
     try {
       const stats = await file.stat();
-      if (!stats.isFile()) throw new Error('it is not a regular file');
+      if (!stats.isFile()) throw new Error('the path is not a regular file');
       this.#length = await endOfLines(file, stats.size);
       await file.truncate(this.#length);
       return file;

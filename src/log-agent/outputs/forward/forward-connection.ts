@@ -91,12 +91,14 @@ export class ForwardConnection {
 
   async #prove(hostname: string, credentials: ForwardCredentials): Promise<void> {
     const late = () =>
-      this.close(new Error('the shared-key handshake timed out: does the receiver have a shared key?'));
+      this.close(new Error('the shared-key handshake timed out; check that the receiver has a shared key configured'));
     const timer = setTimeout(late, signInTimeoutMs);
     try {
       const helo = readHelo(await this.#nextMessage());
       if (!helo)
-        throw new Error('the receiver did not start the shared-key handshake: it has no shared key, or is not Fluentd');
+        throw new Error(
+          'the receiver did not start the shared-key handshake: it has no shared key, or does not use the forward protocol',
+        );
       const { ping, problemOf } = writePing(helo, hostname, credentials);
       const answer = this.#nextMessage();
       this.#socket.write(ping);
@@ -137,7 +139,7 @@ export class ForwardConnection {
   #confirm(message: Buffer): void {
     const value = new MsgpackReader(message).read();
     if (Array.isArray(value) && value[0] === 'HELO') {
-      this.close(new Error('the receiver wants a shared key: set sharedKey'));
+      this.close(new Error('the receiver requires a shared key: set sharedKey'));
       return;
     }
     const { ack } = (value ?? {}) as { ack?: unknown };

@@ -19,10 +19,10 @@ export const httpFields = {
     required: true,
     meaning: 'Address of the receiver: `https://host:port`, optionally with a path.',
   },
-  headers: { type: 'map', of: { type: 'text' }, meaning: 'Headers of each request.' },
+  headers: { type: 'map', of: { type: 'text' }, meaning: 'Additional HTTP headers to send with each request.' },
   username: { type: 'text', meaning: 'User (basic authentication).' },
   password: { type: 'text', meaning: "The user's password." },
-  token: { type: 'text', meaning: 'Token (bearer authentication), instead of a user.' },
+  token: { type: 'text', meaning: 'A bearer token, as an alternative to username and password.' },
   tls: { type: 'object', fields: tlsFields, meaning: 'TLS settings for https URLs.' },
 } satisfies FieldsOf<HttpConfig>;
 
@@ -34,7 +34,10 @@ export function httpProblem({ url, headers = {}, username, token }: HttpConfig):
   const wrong = Object.entries(headers).find(
     ([name, value]) => !/^[\w!#$%&'*+.^`|~-]+$/.test(name) || /[\r\n\0]/.test(value),
   );
-  return wrong && `headers: ${JSON.stringify(wrong[0])} cannot be sent as a header`;
+  return (
+    wrong &&
+    `headers: ${JSON.stringify(wrong[0])} is not a valid header name, or its value contains a line break or NUL`
+  );
 }
 
 /** Returns the configured headers, including authorization, with lower-case names. */

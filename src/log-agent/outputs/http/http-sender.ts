@@ -80,7 +80,7 @@ export class HttpSender {
   refusal(answer: HttpAnswer, isAboutEvents = false): OutputError {
     const { status, body, retryAfterMs: asked } = answer;
     const reply = excerptOf(body);
-    const message = `${this.receiver} answered ${status}${isSuccess(answer) ? ' with an unexpected body' : ''}`;
+    const message = `${this.receiver} responded with status ${status}${isSuccess(answer) ? ' and an unexpected body' : ''}`;
     // The OpenTelemetry collector reports an oversized body as 400, with Go's error text.
     if (status === 413 || (status === 400 && reply.includes('request body too large')))
       return new TooLargeError(message, reply);

@@ -18,18 +18,19 @@ export const lokiDefaults = {
 export const lokiFields = {
   type: { type: 'text', values: ['loki'], required: true, meaning: 'Which protocol.' },
   ...httpFields,
-  tenant: { type: 'text', meaning: 'Tenant (`X-Scope-OrgID`), where Loki has several.' },
+  tenant: { type: 'text', meaning: 'The tenant ID (`X-Scope-OrgID`), for a multi-tenant Loki.' },
   labels: {
     type: 'map',
     of: { type: 'text' },
-    meaning: 'Templates for the stream labels. Keep their values few: everything else is structured metadata.',
+    meaning:
+      'Templates for the stream labels. Keep their cardinality low; all other attributes are sent as structured metadata.',
     default: 'namespace, container and node',
   },
   maxRequestBytes: {
     type: 'number',
     min: 1_000,
     max: 100 << 20,
-    meaning: 'Larger batches are split; measured before compression.',
+    meaning: 'The maximum request size before compression. Larger batches are split.',
     default: String(lokiDefaults.maxRequestBytes),
   },
 } satisfies FieldsOf<LokiConfig>;

@@ -45,7 +45,7 @@ export class LokiOutput implements LogOutput {
     const hasMetadata = this.#hasMetadata;
     const body = encodeSafely(part, (records) => this.#encoder.encode(records, hasMetadata));
     if (body.length > this.#maxBytes && part.length > 1)
-      throw new TooLargeError(`${this.#sender.receiver}: ${body.length} bytes are too many for one request`);
+      throw new TooLargeError(`${this.#sender.receiver}: a request of ${body.length} bytes exceeds maxRequestBytes`);
     const answer = await this.#sender.post(body, 'application/json', signal);
     const said = answer.body.toString();
     if (isSuccess(answer) && confirmation.test(said.trim())) return;

@@ -17,14 +17,15 @@ export const otlpFields = {
   protocol: {
     type: 'text',
     values: ['grpc', 'http'],
-    meaning: 'gRPC (usual port 4317), or protobuf over HTTP (4318, `/v1/logs`).',
+    meaning:
+      'The transport: gRPC (usually port 4317), or protobuf over HTTP (usually port 4318 and the path `/v1/logs`).',
     default: '"grpc"',
   },
   maxRequestBytes: {
     type: 'number',
     min: 1_000,
     max: 64 << 20,
-    meaning: 'Larger batches are split; measured before compression.',
+    meaning: 'The maximum request size before compression. Larger batches are split.',
     default: String(defaultMaxRequestBytes),
   },
 } satisfies FieldsOf<OtlpConfig>;

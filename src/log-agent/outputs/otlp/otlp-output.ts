@@ -51,7 +51,7 @@ export class OtlpOutput implements LogOutput {
     return sendInParts(records, async (part) => {
       const request = encodeSafely(part, (some) => this.#encoder.encode(some, BigInt(Date.now()) * 1_000_000n));
       if (request.length > this.#maxBytes && part.length > 1)
-        throw new TooLargeError(`${this.#receiver}: ${request.length} bytes are too many for one request`);
+        throw new TooLargeError(`${this.#receiver}: a request of ${request.length} bytes exceeds maxRequestBytes`);
       const { partialSuccess } = await this.#send(request, signal);
       const refusedCount = Math.min(Number(partialSuccess?.rejectedLogRecords ?? 0), part.length);
       if (refusedCount === 0) return;
@@ -103,9 +103,9 @@ async function sendByGrpc(
   if (code === grpcStatus.ok) {
     const response = readResponse(answer.body, 'application/x-protobuf');
     if (response) return response;
-    throw new OutputError(`${receiver} answered with an unreadable message`, { isTemporary: true });
+    throw new OutputError(`${receiver} did not return a valid OTLP export response`, { isTemporary: true });
   }
-  const said = `${receiver} answered ${nameOf(code)}`;
+  const said = `${receiver} responded with the gRPC error ${nameOf(code)}`;
   // Matches the errors of gRPC libraries for a message above their limit, usually 4 MiB.
   const isTooLarge = code === grpcStatus.resourceExhausted && /larger than|exceeds maximum size/.test(message);
   if (isTooLarge || answer.httpStatus === 413) throw new TooLargeError(said, message);

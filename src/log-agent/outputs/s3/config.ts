@@ -22,8 +22,9 @@ export const s3Fields = {
   prefix: { type: 'text', meaning: 'Prefix of the object names.', default: '"logs"' },
   endpoint: {
     type: 'text',
-    meaning: 'Address of the storage: `https://host:port`. The bucket is the first part of the path.',
-    default: 'that of AWS for the region',
+    meaning:
+      'The URL of the S3 service, as `https://host:port`. Requests are path-style: the bucket name is part of the path.',
+    default: 'the AWS endpoint of the region',
   },
   region: { type: 'text', meaning: 'Region.', default: `"${defaultRegion}"` },
   accessKeyId: { type: 'text', required: true, meaning: 'Access key ID. It needs the permission `s3:PutObject`.' },

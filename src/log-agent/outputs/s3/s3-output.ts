@@ -71,7 +71,7 @@ export class S3Output implements LogOutput {
         this.#lastMs = performance.now();
         return;
       }
-      const message = `${receiver} answered ${answer.statusCode}`;
+      const message = `${receiver} responded with status ${answer.statusCode}`;
       if (answer.statusCode === 413) throw new TooLargeError(message, reply);
       // No other error is caused by the events, so the batch is retried.
       const pauseMs = retryAfterMs(answer.headers['retry-after'], Date.now());

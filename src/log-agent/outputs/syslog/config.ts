@@ -34,8 +34,8 @@ export const syslogFields = {
     type: 'number',
     min: 1_024,
     max: 16 << 20,
-    meaning: "A longer record is split into several messages. Set it to the server's limit.",
+    meaning: "The maximum message size. A longer event is split into several messages. Set this to the server's limit.",
     default: `${defaultMaxMessageBytes}; at most 65000 over UDP`,
   },
-  tls: { type: 'object', fields: tlsFields, meaning: 'TLS settings for the transport `tls`.' },
+  tls: { type: 'object', fields: tlsFields, meaning: 'TLS settings, used if `transport` is `tls`.' },
 } satisfies FieldsOf<SyslogConfig>;
