@@ -345,7 +345,7 @@ test(
     symlinkSync(path, join(folder, 'alias'));
     await target.kubectl('create -f -', list(staticVolume('nas', 'nas', join(folder, 'alias'))));
     const { code, stderr } = await target.trimast(...command, '--check-volumes');
-    expect(stderr).toContain('volume nas/data: its volume in the target is the same storage');
+    expect(stderr).toContain('volume nas/data: the target volume uses the same storage');
     expect(code).toBe(1);
     expect(readdirSync(path)).toEqual(['file']);
   },

@@ -85,7 +85,7 @@ test("a pipeline's drop count survives an agent restart, and its status does not
   await dropped(5);
   const status = await statusOf('refused');
   expect(status?.dropped).toMatchObject({
-    reason: `loki ${url} answered 413`,
+    reason: `loki ${url} responded with status 413`,
     nodes: [{ node: 'worker-1', events: 5 }],
   });
   expect(JSON.stringify(status)).not.toContain('PLANTED');

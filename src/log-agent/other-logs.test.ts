@@ -157,7 +157,7 @@ test("submitted events survive a restart, and a namespace's pipeline gets only t
   expect(outputs.get('kube-system')!.records).toEqual([record('a', 'shop'), record('b', 'other'), record('c')]);
   expect(outputs.get('shop')!.records).toEqual([record('a', 'shop')]);
   // Events from external agents are available only to pipelines in the system namespace.
-  await expect(agent!.take('forward', [record('d')])).rejects.toThrow('no LogPipeline has the source "received"');
+  await expect(agent!.take('forward', [record('d')])).rejects.toThrow('no LogPipeline reads the source "received"');
 });
 
 test('the journal reader resumes after the last stored event', async () => {

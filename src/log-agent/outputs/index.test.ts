@@ -6,8 +6,8 @@ test.each<[object, string | undefined]>([
   [{ type: 'forward', servers: ['logs.example'] }, 'servers[0] is "logs.example", but must be HOST:PORT'],
   [{ type: 'forward', server: ['a:1'] }, 'there is "server"'],
   [{ type: 'forward', servers: ['a:1'], tag: '{name}' }, 'tag has the unknown placeholder {name}'],
-  [{ type: 'forward', servers: ['a:1'], username: 'ann' }, 'username needs a sharedKey'],
   [{ type: 'forward', servers: ['a:1'], compresion: 'none' }, 'did you mean compression?'],
+  [{ type: 'forward', servers: ['a:1'], username: 'ann' }, 'username requires sharedKey'],
   [{ type: 'file', path: 'logs' }, 'path must be absolute, but is "logs"'],
   [{ type: 'otlp', url: 'http://otel:4317', protocol: 'grpc', tls: { ca: 'PEM' } }, undefined],
   [
@@ -15,7 +15,7 @@ test.each<[object, string | undefined]>([
     'url must be a valid URL that begins with https:// or http://, but is "otel:4317"',
   ],
   [{ type: 'loki', url: 'http://ann:pass@loki' }, 'url must not contain a user name'],
-  [{ type: 'loki', url: 'http://loki', headers: { 'a b': 'c' } }, 'headers: "a b" cannot be sent as a header'],
+  [{ type: 'loki', url: 'http://loki', headers: { 'a b': 'c' } }, 'headers: "a b" is not a valid header name'],
   [{ type: 'loki', url: 'http://loki', labels: { 'a-b': 'c' } }, 'labels: "a-b" must have only letters, digits and _'],
   [{ type: 'loki', url: 'http://loki', labels: { app: '{app}' } }, 'app has the unknown placeholder {app}'],
   [{ type: 'elasticsearch', url: 'http://es', username: 'a', token: 'b' }, 'username and token are both set'],

@@ -22,7 +22,9 @@ test.each([
   const blockers = blockersOf(photos(share('shop/photos')), [
     nasClass({ server: 'nas.test', share: '/export/', subDir }),
   ]);
-  expect(blockers).toEqual(Array(count).fill(expect.stringContaining('same storage as photos of the source')));
+  expect(blockers).toEqual(
+    Array(count).fill(expect.stringContaining('same storage as PersistentVolume photos of the source')),
+  );
 });
 
 test('the same host path is a blocker on the same machine, and a warning on another', () => {
@@ -43,7 +45,9 @@ test("a claim keeps its volume's name, and cannot get another application's volu
   expect(blockersOf(source, target)).toEqual([]);
   expect(copyOf(plan(source, { target }), id).object.spec).toMatchObject({ volumeName: 'photos' });
   target.push(volume('music', { ...share('new-photos/music'), claimRef: { name: 'music' } }, 'Bound'));
-  expect(blockersOf(source, target)).toEqual([expect.stringContaining('same storage as music of the target')]);
+  expect(blockersOf(source, target)).toEqual([
+    expect.stringContaining('same storage as PersistentVolume music of the target'),
+  ]);
 });
 
 test("a provisioner's own volume, whose directory contains all volumes that it provisions, is not a conflict", () => {

@@ -22,5 +22,7 @@ test('output that ends early is an error, although the command has succeeded', a
   async function* stream() {
     yield Buffer.from('arch');
   }
-  await expect(Array.fromAsync(readArchive({ stream }, 'data'))).rejects.toThrow('cut its archive short');
+  await expect(Array.fromAsync(readArchive({ stream }, 'data'))).rejects.toThrow(
+    'archive from the source is truncated',
+  );
 });

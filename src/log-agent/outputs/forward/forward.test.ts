@@ -128,7 +128,7 @@ describe('when receivers fail', () => {
     await output([at], { acknowledge: false }).send(sampleRecords(1), 'b', signal);
     silent.close();
     await expect(output([`${ownHost}:1`]).send(sampleRecords(1), 'b', signal)).rejects.toThrow(
-      'nothing is listening there',
+      'the connection was refused',
     );
   });
 

@@ -128,11 +128,11 @@ describe('over HTTP', () => {
     [{ status: 500 }, { isTemporary: true, refusedCount: 0 }],
     [
       { status: 400, body: '\x08\x03\x12\x08bad data' },
-      { isTemporary: false, message: expect.stringMatching(/answered 400: bad data/) },
+      { isTemporary: false, message: expect.stringMatching(/responded with status 400: bad data/) },
     ],
     [
       { status: 503, body: '\x08\x0e\x12\x0cno room left' },
-      { isTemporary: true, message: expect.stringMatching(/answered 503: no room left$/) },
+      { isTemporary: true, message: expect.stringMatching(/responded with status 503: no room left$/) },
     ],
     [{ status: 401 }, { isTemporary: true, retryAfterMs: 30_000 }],
     [{ body: toBinary(ExportLogsServiceResponseSchema, partial(1)) }, { isTemporary: false, refusedCount: 1 }],
@@ -229,6 +229,6 @@ describe('over gRPC', () => {
     await output.send(sampleRecords(1), 'a', signal);
     server.forceShutdown();
     await expect(output.send(sampleRecords(1), 'b', signal)).rejects.toMatchObject({ isTemporary: true });
-    await expect(output.send(sampleRecords(1), 'b', signal)).rejects.toThrow('nothing is listening there');
+    await expect(output.send(sampleRecords(1), 'b', signal)).rejects.toThrow('the connection was refused');
   });
 });

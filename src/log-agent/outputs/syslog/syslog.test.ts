@@ -90,7 +90,7 @@ test('each message is a datagram over UDP', async () => {
 test('an unreachable server is a temporary error', async () => {
   await expect(output(1, {}).send(records, 'a', signal)).rejects.toMatchObject({
     isTemporary: true,
-    message: `syslog ${ownHost}:1: nothing is listening there`,
+    message: `syslog ${ownHost}:1: the connection was refused`,
   });
 });
 
