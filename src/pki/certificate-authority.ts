@@ -18,7 +18,7 @@ const authorityDays = 3650;
 
 export interface CertificateAndKey {
   readonly certificatePem: string;
-  /** PKCS #8. */
+  /** The private key, as PKCS #8 in PEM. */
   readonly keyPem: string;
 }
 
@@ -35,7 +35,7 @@ export interface CertificateRequest {
    * {@link shortestLifeMs}, and is capped at the CA's expiry.
    */
   readonly days?: number;
-  /** When the identity was first issued (`issued-at.ts`). Default now. */
+  /** When the identity was first issued (`issued-at.ts`). Default: the current time. */
   readonly issuedMs?: number;
 }
 
@@ -121,8 +121,9 @@ function isRoot(certificate: X509Certificate): boolean {
 }
 
 /**
- * Issues a certificate with a new key. @throws RangeError for an invalid IP address, an empty common name or too short
- * a lifetime
+ * Issues a certificate with a new key.
+ * @throws RangeError for an invalid IP address, an empty common name or too short a lifetime; Error if the CA has
+ * expired
  */
 export async function issueCertificate(
   ca: CertificateAuthority,

@@ -1,6 +1,6 @@
 /**
- * User certificates share a directory with the cluster's own keys, so a file name must not expose or overwrite another
- * identity.
+ * Checks that issuing a user certificate does not expose or overwrite another identity. User certificates share a
+ * directory with the cluster's own keys.
  */
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';

@@ -52,7 +52,7 @@ export function userCertificate(name: string, organizations: readonly string[]):
   return { commonName: name, organizations, usages: ['client'] };
 }
 
-/** For etcdctl and other clients of etcd's interface. */
+/** The identity of etcdctl and other clients of the etcd API. */
 export const etcdClientCertificate: CertificateRequest = userCertificate('etcd-client', ['trimast:etcd-clients']);
 
 /**

@@ -5,7 +5,7 @@
 import { createPublicKey, generateKeyPairSync, sign, verify } from 'node:crypto';
 
 export interface NewKey {
-  /** PKCS #8, P-256. */
+  /** The P-256 private key, as PKCS #8 in PEM. */
   readonly keyPem: string;
   /** The SubjectPublicKeyInfo, for which `issueForKey` (certificate-authority.ts) issues a certificate. */
   readonly publicKeyPem: string;

@@ -43,7 +43,7 @@ function makeRoot(name: string, ...key: string[]): void {
   );
 }
 
-/** OpenSSL builds chains more strictly than Node.js' own functions. */
+/** Verifies with OpenSSL, which builds chains more strictly than Node.js's own functions. */
 function verify(certificatePem: string, trusted: string): string {
   writeFileSync(file('leaf.pem'), certificatePem);
   return openssl('verify', '-CAfile', trusted, '-untrusted', 'leaf.pem', 'leaf.pem');

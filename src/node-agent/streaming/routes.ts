@@ -1,4 +1,4 @@
-/** Parses the paths of the agent's server. */
+/** Parses the request paths of the agent's HTTPS server. */
 import { ApiError } from '../../api/status.ts';
 import { digestPattern } from '../../registry/sharing/index.ts';
 import type { DriverCall } from './handle-driver-call.ts';

@@ -89,7 +89,7 @@ interface AnyReview {
     resourceAttributes: Record<'verb' | 'resource' | 'subresource' | 'name', string>;
   };
 }
-/** Fake masters that know two tokens. `asked` records their reviews. */
+/** Fake masters that know two tokens. `asked` records the reviews that they receive. */
 let asked: string[] = [];
 const users: Record<string, string> = { scraper: 'prometheus', admin: 'root' };
 const mayDo = (user: string, verb: string, subresource: string) =>

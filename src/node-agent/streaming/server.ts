@@ -119,7 +119,7 @@ export interface StreamingServer {
   close(): Promise<void>;
 }
 
-/** Resolves once it is listening. Rejects when the address cannot be bound or a TLS file cannot be read. */
+/** Resolves once the server is listening. Rejects when the address cannot be bound or a TLS file cannot be read. */
 export async function startStreamingServer(options: StreamingServerOptions): Promise<StreamingServer> {
   const { pods, tokens, logger } = options;
   const ownBackend =
@@ -147,7 +147,7 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
     socket.once('close', () => sockets.delete(socket));
   });
 
-  /** Authenticates a request, and runs it within the stream limits. */
+  /** Authenticates and authorizes a request, and runs it within the stream limits. */
   const admit = async (request: IncomingMessage, run: (route: Route) => Promise<void>): Promise<void> => {
     const { route, caller } = await identify(request, () => parseRoute(request.url ?? '/'), tokens);
     await callers.run(caller, request, () => run(route));

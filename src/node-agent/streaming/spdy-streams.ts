@@ -20,7 +20,10 @@ export const remoteCommandProtocol = 'v4.channel.k8s.io';
 const streamCreationTimeoutMs = 30_000;
 const maxResizeMessageBytes = 1024;
 
-/** Waits until the client has opened every stream that its query requested. @throws ApiError when it does not. */
+/**
+ * Waits until the client has opened every stream that its query requested.
+ * @throws ApiError if the client disconnects first or takes too long
+ */
 export async function spdyStreams(connection: Duplex, selection: StreamSelection): Promise<ProcessStreams> {
   const expected = new Set(['error']);
   if (selection.stdin) expected.add('stdin');

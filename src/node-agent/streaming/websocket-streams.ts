@@ -22,10 +22,10 @@ import {
 
 const channels = { stdin: 0, stdout: 1, stderr: 2, error: 3, resize: 4, close: 255 } as const;
 
-/** Larger than `streamBufferBytes`, since pausing the connection holds back pings and resizes too. */
+/** Larger than `streamBufferBytes`, because pausing the connection also delays pings and resize messages. */
 const maxStdinBufferBytes = 1024 * 1024;
 
-/** The largest message taken from a client; kubectl's are 32 KiB. */
+/** The largest message accepted from a client. kubectl's messages are 32 KiB. */
 export const maxMessageBytes = 4 * 1024 * 1024;
 
 /** In order of preference. The empty name is for a client that offers no subprotocol. */
@@ -121,7 +121,7 @@ function stdinOf(socket: WebSocket): Readable {
       callback(error);
     },
   });
-  // The only error is that of the connection, which aborts the signal.
+  // stdin fails only when the connection does. Terminating the connection aborts `signal`.
   stdin.on('error', () => socket.terminate());
   return stdin;
 }

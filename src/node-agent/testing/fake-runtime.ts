@@ -1,6 +1,6 @@
 /**
- * An in-memory runtime for tests. Calls complete immediately. A test can make containers exit, make calls fail, and
- * inspect the calls.
+ * An in-memory runtime for tests. Calls complete immediately, except for stopping a container in `stubborn`. A test can
+ * make containers exit, make calls fail, and inspect the calls.
  */
 import { repositoryOf } from '../images/image-access.ts';
 import {

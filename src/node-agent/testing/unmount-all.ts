@@ -4,7 +4,10 @@ import type { Mounter } from '../volumes/mounts.ts';
 
 const maxAttempts = 300;
 
-/** Retries, because a server that was just stopped closes its files a moment later. */
+/**
+ * Unmounts everything below `folder`. It retries, because a server that was just stopped closes its files a moment
+ * later.
+ */
 export async function unmountAll(mounter: Mounter, folder: string): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {

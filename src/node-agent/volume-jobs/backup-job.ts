@@ -29,7 +29,7 @@ export async function backUpFrom(
   context: RepositoryContext,
 ): Promise<JobResults['backup']> {
   const options = resticOptions(job.repository, context);
-  // Opens the repository first, so that its problems show before the volume's writers are paused.
+  // Opens the repository first, so that a problem with it is found before the volume's writers are paused.
   context.report('opening the repository');
   await requireDirectory(job.repository.url);
   const before = catalogOf(await readSnapshots(options));
@@ -50,8 +50,8 @@ export async function backUpFrom(
   const { consistency, inodes } = await withSource(async (source) => {
     const { isBlock, capacityBytes } = source.record;
     const labels = attemptArguments({ ...job.claim, isBlock, bytes: capacityBytes }, attempt);
-    // restic reuses the parent's unchanged files. By default it would pick any snapshot as the parent, even an
-    // inconsistent one.
+    // restic copies the entries of unchanged files from the parent snapshot. By default it would pick the latest
+    // snapshot as the parent, even an inconsistent one.
     const parent = before.backups.find(
       ({ uid, record }) =>
         uid === job.claim.uid && record && (record.consistency !== 'live' || source.consistency === 'live'),

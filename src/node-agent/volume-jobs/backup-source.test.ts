@@ -76,7 +76,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
   });
 
   test('unflushed data counts toward the space that a snapshot needs', async () => {
-    // A nearly full volume would flush on its own.
+    // Uses a large volume, because a nearly full one would flush the data before the snapshot.
     await start('ext4', [320, 256, 1]);
     await writeFile(join(place, 'dirty'), Buffer.alloc(40 * mib, 1));
     await expect(backUp({}, note)).rejects.toThrow(/no room for a snapshot: it needs/);

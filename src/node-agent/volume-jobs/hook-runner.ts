@@ -1,7 +1,7 @@
 /**
- * Runs the hooks around a snapshot. A pre hook may lock a database, so its post hook is saved to disk first and runs
- * even after a failure or an agent restart. The only exception is a failed hook that cannot be killed: no further hook
- * starts in its container.
+ * Runs the pre and post hooks of a volume backup. A pre hook may lock a database, so its post hook is saved to disk
+ * first and runs even after a failure or an agent restart. The only exception is a failed hook that cannot be killed:
+ * no further hook starts in its container.
  */
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
@@ -75,7 +75,10 @@ export class HookRunner {
     await this.#runPosts(posts);
   }
 
-  /** Kills any hook that an earlier agent left running, and runs its pending post hooks. @throws Error if one fails */
+  /**
+   * Kills any hook that an earlier agent process left running, and runs the pending post hooks.
+   * @throws Error if a post hook fails
+   */
   async finishInterrupted(): Promise<void> {
     for (const containerId of [...this.#runs.keys()]) await this.#endLastRun(containerId);
     const posts = readKept(this.#file);
@@ -127,7 +130,8 @@ export class HookRunner {
     });
     const deadline = AbortSignal.timeout(timeoutMs);
     const signal = canceled ? AbortSignal.any([deadline, canceled]) : deadline;
-    // containerd refuses a process that has only one of the two outputs.
+    // stdout is discarded but must be attached, because containerd refuses a process with only one of stdout and
+    // stderr.
     const stdout = new Writable({ write: (_chunk, _encoding, done) => done() });
     const streams = { stdin: undefined, stdout, stderr, signal, onResize() {}, async finish() {} };
     const run = { containerId, variable: `TRIMAST_BACKUP_HOOK_ID=${randomUUID()}` };

@@ -43,7 +43,10 @@ export async function* encodeImage(image: string): AsyncGenerator<Buffer> {
   yield Buffer.concat([Buffer.alloc(headerBytes), hash.digest()]);
 }
 
-/** Writes into an existing image and syncs it. Returns the sender's digest. @throws Error if the stream is damaged */
+/**
+ * Writes the stream into an existing image and syncs it. Returns the sender's digest, which the caller must verify.
+ * @throws Error if the stream is truncated or has a frame that does not fit the image
+ */
 export async function decodeImage(
   stream: AsyncIterable<Buffer>,
   image: string,

@@ -71,7 +71,7 @@ export class VolumeJobs {
       );
     const left = new AbortController();
     response.once('close', () => left.abort());
-    // The parser's message is dropped, because it would quote the credentials.
+    // The parser's message is dropped, because it could quote the job's repository credentials.
     const job = (await json(request).catch(() => {
       throw new ApiError('BadRequest', 'the volume job is not JSON');
     })) as Job;

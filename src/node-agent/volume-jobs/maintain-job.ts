@@ -88,7 +88,8 @@ function create(options: ResticOptions): Promise<boolean> {
     async (error: Error) => {
       if (/config file already exists|already initialized/.test(error.message)) return false;
       if (!/BucketExists: Access Denied/.test(error.message)) throw error;
-      // restic 0.14 first checks the whole bucket, which keys that are limited to the repository may not do.
+      // restic 0.14 first checks the whole bucket, which is denied to access keys that are limited to the repository's
+      // prefix. So this opens an existing repository instead.
       await runRestic(['cat', 'config', '--no-lock'], options).catch(({ message }: Error) => {
         throw new Error(
           `${error.message}. These keys cannot create a repository, and none could be opened: ${message}`,

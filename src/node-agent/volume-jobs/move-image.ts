@@ -52,7 +52,7 @@ export async function pullImage(
       const progress = (bytes: number) => report(`copied ${mibText(bytes)} of ${mibText(capacityBytes)}`);
       const expected = await decodeImage(response, image, progress).catch(failed);
       report('verifying the copy');
-      // Drops the image from the page cache, so that the disk is what is verified.
+      // Drops the image from the page cache, so that the verification reads from the disk.
       await run('dd', [`if=${image}`, 'iflag=nocache', 'count=0', 'status=none']);
       if (!expected.equals(await digestOf(image, signal))) throw new Error('the copy differs from its source');
     });

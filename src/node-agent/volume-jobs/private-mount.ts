@@ -21,8 +21,9 @@ const mountingWith = (options: string) =>
 const mounting = mountingWith(mountOptions);
 
 /**
- * Takes the mount point, its device ID, and a directory or nothing. Pods write while restic reads as root, so without
- * `nosymfollow` a pod could swap a directory for a link and get the node's files into its backup.
+ * A script whose arguments are the mount point, its device ID, and a directory or an empty string. Pods write while
+ * restic reads as root, so without `nosymfollow` a pod could swap a directory for a link and get the node's files into
+ * its backup.
  */
 const showingLive = `
 mkdir -p ${volumeEntry} live

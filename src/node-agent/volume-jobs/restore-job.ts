@@ -26,10 +26,7 @@ import { type RepositoryContext, type ResticJobContext, requireDirectory, restic
 const progressEveryMs = 4_000;
 const firstMinorWithSparse = 15;
 const unreadSnapshot = /<snapshot\/.*invalid data/;
-/**
- * The number of inodes to create per file when restoring a backup without a completion record, which would give the
- * volume's inode count.
- */
+/** The number of inodes to create per file if the backup has no completion record, and so no recorded inode count. */
 const inodesPerFile = 1.25;
 
 /**
@@ -122,7 +119,7 @@ export async function restoreImage(stored: StoredVolume, target: Target, image: 
   };
   const options = { ...resticOptions(target.repository, context), onError, bypassesCache: target.bypassesCache };
   const isSparse = (await resticMinor(options)) >= firstMinorWithSparse;
-  // Without a lock, neither a dead cluster's locks nor read-only credentials block the restore.
+  // Takes no lock, so that neither a dead cluster's locks nor read-only credentials block the restore.
   const args = ['restore', stored.id, '--no-lock', '--verify', '--quiet', ...(isSparse ? ['--sparse'] : [])];
   const written = stored.isBlock ? join(dirname(image), deviceEntry) : image;
   const tell = async () => context.report(`restored ${mibText(await writtenBytes(written))}`);

@@ -1,6 +1,6 @@
 /**
- * Opening a file on an unreachable server blocks until it is back, and all the agent's file I/O shares a few threads.
- * So a separate process first probes volumes that may be remote.
+ * Opening a file on an unreachable server blocks until the server is back, and all the agent's file I/O shares a few
+ * threads. So a separate process first probes volumes that may be remote.
  */
 import { runWithin, TimeoutError } from './run-within.ts';
 

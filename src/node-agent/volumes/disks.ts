@@ -18,8 +18,8 @@ export interface Disks {
 }
 
 /**
- * Starts the driver, unless local volumes are disabled and no disk holds any. A failure is logged, and the node then
- * runs without local volumes.
+ * Starts the driver, unless local volumes are disabled and no disk holds a volume. A failure is logged, and the node
+ * then runs without local volumes.
  */
 export async function startDisks(config: AgentConfig, folder: KubeletFolder, logger: Logger): Promise<Disks> {
   const { nodeName, dataDir, disks } = config;

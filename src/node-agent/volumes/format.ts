@@ -13,14 +13,15 @@ let last: Promise<void> = Promise.resolve();
 
 export interface FormatOptions {
   /**
-   * The device is reachable from other nodes but meant for one. Enables multi-mount protection where the file system
-   * has it (ext4).
+   * Whether the device is reachable from other nodes but meant for only one. If so, an ext4 file system gets
+   * multi-mount protection.
    */
   readonly isForOneNode?: boolean;
 }
 
 /**
- * Formats the device, unless it has a file system or partition table. @throws Error when it cannot be read or formatted
+ * Formats the device, unless blkid finds a file system, a partition table or another signature on it.
+ * @throws Error when the device cannot be read or formatted
  */
 export function formatIfEmpty(device: string, type: string, { isForOneNode }: FormatOptions = {}): Promise<void> {
   const options = [...quiet(type), ...(isForOneNode && type === 'ext4' ? ['-O', 'mmp'] : [])];

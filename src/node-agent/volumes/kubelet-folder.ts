@@ -21,7 +21,7 @@ export class KubeletFolder {
     return join(this.root, 'plugins_registry');
   }
 
-  /** The agent's `kubelet.sock` for device plugins, and their own sockets. */
+  /** The directory of the agent's `kubelet.sock` for device plugins, and of the plugins' own sockets. */
   get devicePlugins(): string {
     return join(this.root, 'device-plugins');
   }

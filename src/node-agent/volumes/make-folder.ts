@@ -2,8 +2,8 @@ import { mkdir, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 /**
- * Creates a directory and its parents, and reports the real cause of a failure. Node.js's recursive mkdir reports
- * ENOENT on a file system that rejects writes.
+ * Creates a directory and its parents, and reports the real cause of a failure. Node.js's recursive mkdir reports a
+ * misleading ENOENT on a file system that rejects writes.
  */
 export async function makeFolder(path: string, mode: number): Promise<void> {
   try {

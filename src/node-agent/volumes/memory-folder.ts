@@ -1,7 +1,7 @@
 /**
  * Keeps pods' secrets and tokens in memory, never on the node's disk. One tmpfs serves the whole node, as
- * `ROOT/<uid>/<volume>`, and a symlink in the pod's directory points there. It outlives the agent, and is refilled
- * after a reboot.
+ * `ROOT/<uid>/<volume>`, and a symlink in the pod's directory points there. The tmpfs outlives the agent, and is
+ * refilled after a reboot.
  */
 import { chmod, lstat, mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -26,8 +26,8 @@ export class MemoryFolder {
   }
 
   /**
-   * Returns the tmpfs directory that `link` points to. A directory that an earlier version created on disk is kept for
-   * the life of its pod, because containers have it mounted.
+   * Returns the tmpfs directory that `link` points to, and creates both if needed. If an earlier release created `link`
+   * as a directory on disk, that directory is returned for the life of its pod, because containers have it mounted.
    */
   async behind(link: string, podUid: string, volume: string): Promise<string> {
     const found = await lstat(link).catch(() => undefined);

@@ -13,24 +13,30 @@ export interface MountRequest {
   readonly type: string;
   readonly source: string;
   readonly target: string;
-  /** As for mount -o. */
+  /** The options, as for `mount -o`. */
   readonly options: readonly string[];
 }
 
 export interface Mounter {
   /** @throws Error with the output of `mount` */
   mount(request: MountRequest): Promise<void>;
-  /** `options` as for mount -o. @throws Error */
+  /**
+   * Mounts a tmpfs, with `options` as for `mount -o`.
+   * @throws Error
+   */
   tmpfs(target: string, options: string): Promise<void>;
   /** Bind-mounts `source` at `target`, which must exist and be of the same kind (file or directory). @throws Error */
   bind(source: string, target: string): Promise<void>;
   /** Whether another file system is mounted at `target`. */
   isMounted(target: string): Promise<boolean>;
-  /** Forces the unmount if it times out, as with an unreachable server. @throws Error when the mount is in use. */
+  /**
+   * Unmounts `target`, with force if the first attempt times out, as with an unreachable server.
+   * @throws Error when the mount is in use.
+   */
   unmount(target: string): Promise<void>;
   /** Returns the mount points below a directory, innermost first. A point with two mounts is listed twice. */
   below(folder: string): Promise<string[]>;
-  /** Returns the mount points of the same directory of the same file system as `target`, including itself. */
+  /** Returns all mount points of the directory that is mounted at `target`, including `target` itself. */
   alike(target: string): Promise<string[]>;
 }
 

@@ -40,7 +40,8 @@ async function giveEntry(path: BytePath, group: number): Promise<void> {
     if (stats.isDirectory())
       for (const name of (await readdir(opened, 'buffer').catch(unlessMissing)) ?? [])
         await giveEntry(joinBytes(opened, name), group);
-    // The directory is changed after its contents, so that an interrupted run is repeated.
+    // The directory is changed after its contents, so that `onlyIfRootDiffers` does not skip a tree whose update was
+    // interrupted.
     const bits = bitsFor(stats);
     if (stats.gid !== group) await chown(opened, SAME_OWNER, group);
     if ((stats.mode & bits) !== bits) await chmod(opened, (stats.mode & 0o7777) | bits);

@@ -33,7 +33,7 @@ const MAX_PATH_BYTES = 4096;
 /** Returns undefined for other kinds of volume. @throws MissingObjectError when a required object or key is missing. */
 export function volumePayload(volume: Volume, context: FieldContext, objects: VolumeObjects): Payload | undefined {
   const files = filesOf(volume, context, objects);
-  // Keeps only the permission bits, because the files belong to root and a stored pod may request setuid.
+  // Keeps only the permission bits, because the files usually belong to root and a stored pod may request setuid.
   return files && new Map([...files].map(([path, file]) => [path, { ...file, mode: file.mode & permissionBits }]));
 }
 

@@ -59,7 +59,7 @@ export interface PodClaim {
 export interface PodStorage {
   /** Creates or refreshes all volumes. @throws MissingObjectError while an object that they need is missing. */
   prepare(pod: WantedPod, context: FieldContext, objects: PodObjects): Promise<void>;
-  /** False if anything that {@link prepare} created is missing. */
+  /** Whether all the pod's volumes that {@link prepare} created are still in place. */
   hasVolumes(pod: WantedPod): Promise<boolean>;
   /** Unmounts and removes the pod's volumes. */
   removeVolumes(podUid: string): Promise<void>;
@@ -84,12 +84,12 @@ export interface PodStorage {
   claims(pod: WantedPod): readonly PodClaim[];
   /** Returns the usage and health that the volume's driver reports, if any. @throws Error from the driver */
   driverState(podUid: string, volume: string): Promise<VolumeState | undefined>;
-  /** Returns the other paths that the pod can write to: its termination messages and its hosts file. */
+  /** Returns the paths outside its volumes that the pod can write to: its termination messages and its hosts file. */
   ownFiles(podUid: string): readonly string[];
   logDirectory(pod: { readonly namespace: string; readonly name: string; readonly uid: string }): string;
   /** Removes the log and the termination message of one run of a container. */
   removeRun(pod: PodRef, container: string, attempt: number): Promise<void>;
-  /** Removes everything of a pod, mounts included. */
+  /** Removes all of a pod's files, logs and mounts. */
   remove(pod: { readonly namespace: string; readonly name: string; readonly uid: string }): Promise<void>;
   /** Returns the pods that have files on disk. Namespace and name are empty for a pod without a log directory. */
   list(): Promise<{ namespace: string; name: string; uid: string }[]>;
@@ -104,7 +104,7 @@ export interface DiskStorageOptions {
   readonly memoryRoot: string;
   readonly logsRoot: string;
   readonly clusterDomain: string;
-  /** Default: the host's real mounts. */
+  /** Default: a mounter that makes real mounts on the host. */
   readonly mounter?: Mounter;
   /** If absent, image volumes are not supported. */
   readonly mountImage?: MountImage;
@@ -153,8 +153,8 @@ class DiskStorage implements PodStorage {
     const all = (pod.spec.volumes ?? []).map((volume) => ({ volume, source: sourceOf(this.#sources, volume) }));
     const prepare = ({ volume, source }: (typeof all)[number]) =>
       source.prepare({ pod, volume, place: this.#placeOf(pod.metadata.uid, volume.name), context, objects });
-    // Volumes built from API objects come first, so that a missing object is reported before anything is mounted. The
-    // others are then mounted in parallel.
+    // Volumes whose data ends with the pod, such as configMap and emptyDir, come first, so that a missing object is
+    // reported before external storage is mounted. The others are then mounted in parallel.
     const errors: unknown[] = [];
     // Continues after an error, so that one volume with a deleted object does not stop the renewal of tokens and
     // certificates in the other volumes.

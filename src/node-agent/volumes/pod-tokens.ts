@@ -33,7 +33,7 @@ export interface PodTokensOptions {
   readonly onDue: (podUid: string) => void;
 }
 
-/** The token for one source of one of the pod's volumes. */
+/** Returns the token for one `serviceAccountToken` source of the pod's volumes. */
 export type TokenLookup = (source: ServiceAccountTokenProjection) => string | undefined;
 
 interface Held extends Token {
@@ -170,8 +170,8 @@ export class PodTokens {
     const due = [...this.#held].filter(([, tokens]) => [...tokens.values()].some((held) => this.#isDue(held)));
     for (const [podUid] of due) this.#options.onDue(podUid);
     if (due.length === 0) this.#schedule();
-    // Pods with due tokens reschedule the timer when they renew. This fallback keeps a pod that never does from
-    // blocking the others.
+    // Pods with due tokens reschedule the timer when they renew. This fallback keeps the timer running for the other
+    // pods if one pod never renews.
     else this.#cancelTimer = this.#options.clock.setTimer(retryMs, () => this.#schedule());
   }
 }

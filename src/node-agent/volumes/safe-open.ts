@@ -46,8 +46,8 @@ export async function openInside(folder: string, path: string, create = false): 
 }
 
 /**
- * Returns the text of a regular file inside `folder`, or undefined if it is missing. @throws Error when the path leads
- * out of `folder` or the file is too large
+ * Returns the text of a regular file inside `folder`, or undefined if it is missing.
+ * @throws Error when the path leads out of `folder`, or the file is too large or not a regular file
  */
 export async function readInside(folder: string, path: string): Promise<string | undefined> {
   const place = await openInside(folder, path).catch((error: Error) => {

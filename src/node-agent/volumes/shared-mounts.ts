@@ -9,7 +9,10 @@ import { promisify } from 'node:util';
 const run = promisify(execFile);
 const COMMAND_TIMEOUT_MS = 10_000;
 
-/** Makes the directory a shared mount, unless it already lies on one. @throws Error when that fails */
+/**
+ * Makes the directory a shared mount, unless it is already on a shared mount.
+ * @throws Error when that fails
+ */
 export async function shareMounts(folder: string): Promise<void> {
   if (isShared(await readFile('/proc/self/mountinfo', 'utf8'), folder)) return;
   // The bind is recursive, because existing mounts below would otherwise be hidden.

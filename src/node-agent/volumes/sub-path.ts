@@ -1,4 +1,4 @@
-/** Resolves the sub-path of a volume that a mount exposes. */
+/** Resolves a volume mount's `subPath` or `subPathExpr`. */
 import type { VolumeMount } from '../../api/generated/types/core-v1.ts';
 import { expandReferences } from '../pod/env.ts';
 

@@ -28,7 +28,8 @@ import { readPreviousIdentity, savePreviousIdentity } from './previous-identity.
 const firstMs = 2_000;
 const retryMs = 10_000;
 /**
- * The time after which the whole process uses a changed file, so that the next report reflects the certificates in use.
+ * How long the process may take to load a changed file. The next report waits this long, so that it reflects the
+ * certificates in use.
  */
 const reloadMs = 3_000;
 const shortestPauseMs = 500;
@@ -193,7 +194,7 @@ class Keeper {
     return Date.now() >= renewAtMs(certificate, this.#spread);
   }
 
-  /** Logs an error, once per certificate, if it expires soon or has expired. */
+  /** Logs an error, once per certificate, if the certificate expires soon or has expired. */
   #alarm({ certFile }: TlsFiles, { message: reason }: Error): void {
     const certificate = new X509Certificate(readFileSync(certFile));
     if (Date.now() < alarmAtMs(certificate) || this.#alarmed === certificate.fingerprint256) return;

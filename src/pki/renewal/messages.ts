@@ -19,7 +19,7 @@ export interface ReportAnswer {
   readonly againMs: number;
 }
 
-/** POST /trimast/certificates/renew */
+/** The body of POST /trimast/certificates/renew. */
 export interface RenewRequest {
   /** The SubjectPublicKeyInfo, as PEM, of the member's new key. */
   readonly publicKey: string;

@@ -1,4 +1,7 @@
-/** Files and directories below the node's log directory. Pods can write there, so no link is followed out of it. */
+/**
+ * Reads files and directories below the node's log directory. Pods can write there, so symlinks that lead out of it are
+ * not followed.
+ */
 import { createReadStream } from 'node:fs';
 import { type FileHandle, opendir } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
@@ -23,7 +26,10 @@ export function openLog(directory: string, path: string): Promise<FileHandle | u
   });
 }
 
-/** Copies the file's current content, without ending `output`. @throws ApiError for a device, pipe or socket */
+/**
+ * Copies the file's current content, at most the last `MAX_FILE_BYTES`, without ending `output`.
+ * @throws ApiError for anything but a regular file
+ */
 export async function copyLog(handle: FileHandle, output: Writable): Promise<void> {
   const stats = await handle.stat();
   if (!stats.isFile()) throw new ApiError('BadRequest', 'only regular files can be read as logs');

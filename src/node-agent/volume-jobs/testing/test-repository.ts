@@ -53,7 +53,10 @@ export class TestRepository {
     writeFileSync(join(this.volume, name), content);
   }
 
-  /** All files of the repository. Their names are the hashes of their contents. */
+  /**
+   * Returns the paths of the repository's files. Except for `config` and the reserve, a file is named after the hash of
+   * its content.
+   */
   files(below = ''): string[] {
     return readdirSync(this.path(below), { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())

@@ -123,8 +123,8 @@ export class ClusterFacts {
     const key = `${expirationSeconds} ${audience}`;
     const nowMs = this.#clock.nowMs();
     const before = held.get(key);
-    // Reuses the cached token, unless it is due or its renewal time is more than a whole lifetime away, which means
-    // that the clock was wrong.
+    // Reuses the cached token, unless it is due for renewal or its renewal time is more than a whole lifetime away,
+    // which means that the clock was wrong.
     if (before && before.renewAtMs > nowMs && before.renewAtMs <= nowMs + expirationSeconds * 1_000) return before;
     const token = await (await this.#access()).issueToken({
       namespace: metadata.namespace,

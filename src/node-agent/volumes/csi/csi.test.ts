@@ -1,4 +1,4 @@
-/** Tests CSI drivers with real sockets and mounts. */
+/** Tests the agent's CSI volumes against a fake driver, with real sockets and mounts. */
 import { spawnSync } from 'node:child_process';
 import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -39,7 +39,10 @@ import { VolumeLimits } from './volume-limits.ts';
  * and the mount is retried.
  */
 const NOTICE_TIMEOUT_MS = 10_000;
-/** A call may take two minutes, so the pod gets an event about the delay after this long. */
+/**
+ * The pod gets an event if a mount is still unfinished after this long, because a driver call may take two minutes to
+ * time out.
+ */
 const SLOW_MS = 15_000;
 
 export interface CsiOptions {

@@ -1,6 +1,6 @@
 /**
- * Mounts and unmounts CSI volumes in the order of the specification: stage once per node, publish per pod, unpublish,
- * and unstage after the last pod. Every step is idempotent, so an interrupted sequence can start over.
+ * Mounts and unmounts CSI volumes in the order that the CSI specification requires: stage once per node, publish per
+ * pod, unpublish, and unstage after the last pod. Every step is idempotent, so an interrupted sequence can start over.
  */
 import { status } from '@grpc/grpc-js';
 import { Node } from '../../../gen/csi/v1/csi_pb.ts';
@@ -99,7 +99,8 @@ export class Mounting {
   }
 
   /**
-   * Expands the file system after the volume has grown. Returns false if the driver cannot do that while it is in use.
+   * Expands the file system after the volume has grown. Returns false if the driver cannot do that while the volume is
+   * in use.
    * @throws RpcError from the driver
    */
   grow({ volume, driver, capability, bytes, secrets }: GrowRequest): Promise<boolean> {

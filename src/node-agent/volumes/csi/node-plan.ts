@@ -41,7 +41,7 @@ export function planLabels(node: Node, registered: readonly Registered[]): Reado
 
 const nodeIdAnnotation = 'csi.volume.kubernetes.io/nodeid';
 
-/** A merge patch of the Node's annotations: attachers and some drivers read the drivers' node IDs there. */
+/** Returns a merge patch for the Node annotation in which attachers and some drivers look up the drivers' node IDs. */
 export function planAnnotations(
   node: Node,
   registered: readonly Registered[],

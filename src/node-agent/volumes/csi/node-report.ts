@@ -1,6 +1,6 @@
 /**
- * Keeps the CSINode and the Node's labels in sync with the registered drivers. Failed writes are retried, and pods do
- * not wait for them.
+ * Keeps the CSINode, and the Node's topology labels and node ID annotation, in sync with the registered drivers. Failed
+ * writes are retried, and pods do not wait for them.
  */
 import type { Node } from '../../../api/generated/types/core-v1.ts';
 import type { CSINode } from '../../../api/generated/types/storage-v1.ts';

@@ -23,8 +23,8 @@ export interface Published {
   /** Whether it is an inline volume, which is created and deleted with the pod. */
   readonly isEphemeral: boolean;
   /**
-   * The volume's `context` mount option, or empty if it has none. Absent without SELinux, and in records of earlier
-   * versions.
+   * The SELinux label in the volume's `context` mount option, or empty if it has none. Absent without SELinux, and in
+   * records of earlier versions.
    */
   readonly seLinuxLabel?: string;
 }
@@ -54,7 +54,7 @@ export class PublishedVolumes {
     return [...(await this.#all()).values()];
   }
 
-  /** Returns the other publications of the same volume. */
+  /** Returns the other records of the same CSI volume on this node, such as those of other pods. */
   async others(than: Published): Promise<Published[]> {
     const isOther = (one: Published) => one.driver === than.driver && one.handle === than.handle;
     return [...(await this.#all())].filter(([key, one]) => key !== keyOf(than) && isOther(one)).map(([, one]) => one);
@@ -152,7 +152,8 @@ export class PublishedVolumes {
         const record = readKept(join(volumes, name, RECORD)) as Published | undefined;
         if (record?.podUid === podUid && record.name === name) records.set(keyOf(record), record);
       }
-      // Removes the empty directories of an agent that exited after releasing a pod's last volume.
+      // Removes the pod's directories if they are empty, as left by an agent that exited after releasing the pod's last
+      // volume.
       await this.removePod(podUid);
     }
     return records;

@@ -224,8 +224,8 @@ export class VolumeLeases {
       this.#isWatched = true;
       watch(folder, logger, () => {
         this.#isWatched = false;
-        // Restarts the watchdog after a delay, so that one that fails at once does not spin. It is not restarted
-        // without a usable lease, because no pod is then left for it to stop.
+        // Restarts the watchdog after a delay, so that a watchdog that fails at once is not restarted in a tight loop.
+        // It is not restarted without a usable lease, because no pod is then left for it to stop.
         clock.setTimer(LOOK_MS, () => this.#leases.isUsable && this.#watch());
       });
     }

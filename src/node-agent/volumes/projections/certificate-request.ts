@@ -18,7 +18,10 @@ export type Answer =
   | { readonly outcome: 'Issued'; readonly credential: Credential }
   | { readonly outcome: 'Denied' | 'Failed'; readonly message: string };
 
-/** Creates the key's request unless it exists, and returns its status. @throws Error */
+/**
+ * Creates the PodCertificateRequest for the key unless it exists, and returns its status.
+ * @throws Error
+ */
 export async function ensureRequest(
   api: NodeApi,
   { metadata, spec }: WantedPod,

@@ -40,7 +40,7 @@ export interface ProjectionsOptions {
 
 /** Content by path. */
 export type SourceFiles = ReadonlyMap<string, string>;
-/** Reads a file of a volume that containers may already have. */
+/** Reads a file of a volume that has already been written, and that containers may be using. */
 export type Published = (path: string) => Promise<string | undefined>;
 
 interface PodCertificates {

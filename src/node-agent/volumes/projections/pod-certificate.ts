@@ -14,13 +14,13 @@ import { createPodKey, type PodKey } from './pod-key.ts';
 /** The longest sleep, so that a correction of the clock is noticed within this time. */
 const MAX_SLEEP_MS = 60_000;
 /**
- * The minimum time between a signer's decision and the next request. If the clock is ahead, every new certificate looks
- * due.
+ * The minimum time between a signer's decision and the next request. It prevents a flood of requests if the node's
+ * clock is ahead, so that every new certificate looks due.
  */
 const MIN_REQUEST_INTERVAL_MS = 60_000;
 /** The interval between requests doubles with each refusal by the signer, up to this limit. */
 const MAX_REQUEST_INTERVAL_MS = 600_000;
-/** A request that the session has not delivered is read, or created again, at this interval. */
+/** A request that the agent's session with a master has not delivered is read, or created again, at this interval. */
 const CONFIRM_INTERVAL_MS = 10_000;
 const OVERDUE_MS = 600_000;
 
@@ -30,7 +30,7 @@ export interface PodCertificateOptions {
   readonly clock: Clock;
   /** See `ensureRequest`. */
   request(key: PodKey): Promise<PodCertificateRequestStatus>;
-  /** The request's status as the session has delivered it. */
+  /** Returns the request's status, as delivered by the agent's session with a master. */
   delivered(requestName: string): PodCertificateRequestStatus | undefined;
   onIssued(): void;
   warn(reason: string, message: string): void;

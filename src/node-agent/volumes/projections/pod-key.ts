@@ -5,9 +5,9 @@ import { derTags } from '../../../api/meta/der.ts';
 import { Semaphore } from '../../../lib/async/semaphore.ts';
 
 export interface PodKey {
-  /** PKCS #8. */
+  /** The private key, as PKCS #8 in PEM. */
   readonly keyPem: string;
-  /** DER in base64. */
+  /** The stub request, as base64-encoded DER. */
   readonly stub: string;
   /**
    * The name of its PodCertificateRequest. It is derived from the public key, so a repeated create adds no second

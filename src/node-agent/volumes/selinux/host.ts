@@ -23,7 +23,7 @@ export async function detectSeLinux(root = '/'): Promise<SeLinux | undefined> {
   return {
     fileContext: /^\s*file\s*=\s*"([^"]+)"/m.exec(contexts)?.[1] ?? DEFAULT_FILE_CONTEXT,
     async storesLabels(target) {
-      // Only the directory above is resolved: the server of the mount itself may hang.
+      // Resolves only the parent directory, because accessing the mount itself blocks if its server hangs.
       const real = join(await realpath(dirname(target)), basename(target));
       return storesLabels(await readFile(join(root, 'proc/self/mountinfo'), 'utf8'), real);
     },

@@ -39,7 +39,11 @@ export function contextOptions(label: string | undefined): string[] {
   return label ? [`context="${label}"`] : [];
 }
 
-/** A file system has one `context` for all its mounts. @throws Error if the labels differ */
+/**
+ * Checks that the pod needs the label that the volume is mounted with, because a file system has one `context` for all
+ * its mounts.
+ * @throws Error if the labels differ
+ */
 export function checkSameLabel(volume: string, wanted: string, mounted: string): void {
   if (wanted === mounted) return;
   throw new Error(

@@ -68,7 +68,7 @@ export class FakeDriver {
   usage: MessageInitShape<typeof NodeGetVolumeStatsResponseSchema> = {};
   /** The problem reported for every volume, as a volume condition of earlier CSI versions. */
   problem: string | undefined;
-  /** Overrides the option while the driver runs. */
+  /** Overrides the `maxVolumes` option while the driver runs. */
   maxVolumes: number | undefined;
   /** The registration status that the agent reported. */
   registered: boolean | undefined;
@@ -230,7 +230,7 @@ export class FakeDriver {
     addService(this.#server, service, Object.fromEntries(handlers) as ServiceHandlers<S>);
   }
 
-  /** Read-only calls are not recorded. */
+  /** Records a call, unless it is read-only or part of the registration. */
   #note(method: string, request: object): void {
     if (/^(get|probe|notify|nodeGet|controllerGet)/.test(method)) return;
     const { $typeName: _, ...rest } = request as Record<string, unknown>;

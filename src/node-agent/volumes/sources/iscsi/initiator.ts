@@ -8,7 +8,10 @@ import type { Texts } from '../../volume-secret.ts';
 import type { Login } from './sessions.ts';
 import { isOwnInterface, type Target } from './target.ts';
 
-/** @throws Error like that of `execFile` */
+/**
+ * Runs iscsiadm and returns its stdout.
+ * @throws Error like that of `execFile`
+ */
 export type Command = (args: readonly string[]) => Promise<string>;
 
 const run = promisify(execFile);

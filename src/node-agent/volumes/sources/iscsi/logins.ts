@@ -134,7 +134,10 @@ function inOrder(portals: readonly string[], others: readonly Use[]): string[] {
   return portals.toSorted((a, b) => Number(used.has(b)) - Number(used.has(a)));
 }
 
-/** Returns undefined for an unreadable record, whose write was interrupted before the login. */
+/**
+ * Returns undefined for a record of an unknown version, or an unreadable one, whose write was interrupted before the
+ * login.
+ */
 function readUse(file: string): Use | undefined {
   const use = readKept(file) as Use | undefined;
   return use?.version === 1 ? use : undefined;
