@@ -84,7 +84,7 @@ describe('PkiDirectory', () => {
     await expect(handshake(pair('master-1'), pair('admin'), 'example.com')).rejects.toThrow(/altname|alternative/i);
   });
 
-  it('issues chains whose handshake fails for a client of another CA, or with a client certificate as server', async () => {
+  it("the handshake fails if the client's certificate is from another CA, or the server presents a client-only certificate", async () => {
     const other = await createCa('other');
     const stranger = await issueCertificate(other, adminCertificate);
     const client = { cert: stranger.certificatePem, key: stranger.keyPem, ca: pair('admin').ca };
@@ -92,7 +92,7 @@ describe('PkiDirectory', () => {
     await expect(handshake(pair('admin'), pair('master-1'))).rejects.toThrow();
   });
 
-  it('backdates certificates by five minutes and includes the IP addresses', () => {
+  it('backdates certificates by at least five minutes and includes the IP addresses', () => {
     const certificate = new X509Certificate(readFileSync(pki.files('master-1').certFile));
     const ageMs = Date.now() - Date.parse(certificate.validFrom);
     expect(ageMs).toBeGreaterThanOrEqual(5 * 60_000);

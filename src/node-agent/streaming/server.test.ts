@@ -188,13 +188,14 @@ function resetContainer(): void {
   };
 }
 
-describe('callers', () => {
-  test('without a certificate: 401', async () => expect((await get('/healthz', null)).statusCode).toBe(401));
-  test('with a certificate of an unrelated user: 403', async () =>
+describe('authentication and authorization of callers', () => {
+  test('a request without a certificate gets a 401', async () =>
+    expect((await get('/healthz', null)).statusCode).toBe(401));
+  test('a request with the certificate of an unrelated user gets a 403', async () =>
     expect((await get('/healthz', 'stranger')).statusCode).toBe(403));
-  test('with the certificate of another node: 403', async () =>
+  test("a request for /healthz with a node's certificate gets a 403", async () =>
     expect((await get('/healthz', 'node')).statusCode).toBe(403));
-  test.each(['/doctor', '/firewall'])('%s without a certificate: 401', async (path) =>
+  test.each(['/doctor', '/firewall'])('a request for %s without a certificate gets a 401', async (path) =>
     expect((await get(path, null)).statusCode).toBe(401),
   );
   test('a master is served', async () => expect(await text(await get('/healthz'))).toBe('ok'));
@@ -244,7 +245,7 @@ describe('callers with a token', () => {
   };
   const upgrade = { connection: 'Upgrade', upgrade: 'websocket' };
 
-  test('are served what they are authorized for, and the reviews are cached', async () => {
+  test('can read the paths that they are authorized for, and the reviews are cached', async () => {
     asked = [];
     // This server has no node pages, so a 404 means that the caller was authorized.
     for (const path of ['/metrics', '/metrics/cadvisor', '/metrics'])
@@ -252,7 +253,7 @@ describe('callers with a token', () => {
     expect(asked).toEqual(['scraper', 'prometheus get nodes/metrics node']);
   });
 
-  test('are refused everything else, with a message that names the user', async () => {
+  test('get a 403 for logs and exec if they may read only metrics', async () => {
     expect(await ask('/containerLogs/default/web/main', 'scraper')).toEqual({
       code: 403,
       message: 'user "prometheus" may not get nodes/proxy of node "node"',
@@ -260,12 +261,12 @@ describe('callers with a token', () => {
     expect((await ask('/exec/default/web/main?command=cat&stdout=true', 'scraper', 'GET', upgrade)).code).toBe(403);
   });
 
-  test('can never restart the agent or open raw connections', async () => {
+  test('cannot restart the agent or open raw connections, even with full permissions', async () => {
     expect((await ask('/restart', 'admin', 'POST')).code).toBe(403);
     expect((await ask('/connect/default/web/80', 'admin', 'GET', upgrade)).code).toBe(403);
   });
 
-  test('an unknown token is a 401, whatever the path', async () => {
+  test('get a 401 for an unknown token, on both known and unknown paths', async () => {
     for (const path of ['/metrics', '/secrets']) expect((await ask(path, 'invented')).code).toBe(401);
   });
 
@@ -297,7 +298,7 @@ describe('logs', () => {
     expect(await logs('?limitBytes=8')).toBe('line1\nli');
   });
 
-  test('the previous attempt is served when it is kept, and a 400 when it is not', async () => {
+  test("previous=true returns the previous container's log, or a 400 if there is none", async () => {
     resetContainer();
     const missing = await get('/containerLogs/default/web/main?previous=true');
     expect([missing.statusCode, JSON.parse(await text(missing)).message]).toEqual([
@@ -369,7 +370,7 @@ describe('logs', () => {
     expect(await text(response)).toBe('line2\nline3\nline4\n');
   });
 
-  test('a follower whose file was compressed continues with the oldest remaining file', async () => {
+  test('follow continues with the oldest uncompressed file if the file being read was rotated and compressed', async () => {
     resetContainer();
     writeFileSync(logPath, line(1));
     const response = await get('/containerLogs/default/web/main?follow=true');
@@ -524,7 +525,7 @@ describe('exec over WebSocket', () => {
     await aborted;
   });
 
-  test('a container that is not running is refused before the upgrade', async () => {
+  test('exec in a container that is not running gets a 404 before the upgrade', async () => {
     resetContainer();
     changeContainer({ state: 'terminated' });
     const [, response] = await once(execSocket('command=cat&stdout=true'), 'unexpected-response');

@@ -67,7 +67,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
   const note = (source: BackupSource) => sh(source, 'cat volume/note');
   const aborted = async ({ signal }: BackupSource) => void (signal.aborted || (await once(signal, 'abort')));
 
-  test('a volume in use without space for a snapshot fails with advice, and is never read live by default', async () => {
+  test('a volume in use without space for a snapshot fails with advice, and is not read live by default', async () => {
     await start();
     await expect(backUp({}, note)).rejects.toThrow(/no room for a snapshot.*backup.trimast.io\/consistency=live/);
     await expect(backUp({ consistency: 'unused' }, note)).rejects.toThrow('a pod uses the volume');
@@ -115,7 +115,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     expect(events).toEqual(['pre', 'post']);
   });
 
-  test('a volume that an error has made read-only fails with advice', async () => {
+  test('the backup fails with advice if an error has made the volume read-only', async () => {
     await start('ext4', [96, 64, 1]);
     const { device } = (await mountedVolume(join(driver.disk, 'volumes', volumeId, 'image')))!;
     await run('mount', ['-o', 'remount,abort', device.path, driver.staging]);
@@ -162,7 +162,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     await expect(backUp({ consistency: 'snapshot' }, note)).rejects.toThrow('no room for a snapshot');
   });
 
-  test('a pod can mount an unused volume during its backup, which then fails', async () => {
+  test('a pod can mount an unused volume during its backup, and the backup then fails', async () => {
     await start();
     await driver.unmount(volumeId);
     let mounting: Promise<string> | undefined;
@@ -200,20 +200,23 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     await expect(backUp({ consistency: 'live', directory: 'link' }, list)).rejects.toThrow('has no directory "link"');
   });
 
-  test.runIf(hasXfs)('a reflink needs space only for changes, and is dropped before they fill the disk', async () => {
-    await start('xfs', [800, 420, 360]);
-    expect(await backUp({}, note)).toBe('snapshot: old');
-    const overwrite = async (source: BackupSource) => {
-      const file = await open(join(place, 'large'), 'r+');
-      for (let at = 0; at < 360; at += 10) {
-        await file.write(Buffer.alloc(10 * mib, 2), 0, 10 * mib, at * mib);
-        await file.datasync();
-      }
-      await file.close();
-      events.push('all writes succeeded');
-      await aborted(source);
-    };
-    await expect(backUp({}, overwrite)).rejects.toThrow('dropped to keep the disk from filling up');
-    expect(events).toContain('all writes succeeded');
-  });
+  test.runIf(hasXfs)(
+    'a reflink snapshot needs space only for changes, and is dropped before they fill the disk',
+    async () => {
+      await start('xfs', [800, 420, 360]);
+      expect(await backUp({}, note)).toBe('snapshot: old');
+      const overwrite = async (source: BackupSource) => {
+        const file = await open(join(place, 'large'), 'r+');
+        for (let at = 0; at < 360; at += 10) {
+          await file.write(Buffer.alloc(10 * mib, 2), 0, 10 * mib, at * mib);
+          await file.datasync();
+        }
+        await file.close();
+        events.push('all writes succeeded');
+        await aborted(source);
+      };
+      await expect(backUp({}, overwrite)).rejects.toThrow('dropped to keep the disk from filling up');
+      expect(events).toContain('all writes succeeded');
+    },
+  );
 });

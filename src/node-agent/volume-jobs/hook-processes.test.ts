@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { endHookProcesses } from './hook-processes.ts';
 
-test("a daemon with a hook's variable is killed, unless the run spares daemons", async () => {
+test("a daemon that inherited a hook's environment variable is killed, unless sparesDaemons is set", async () => {
   const id = randomUUID();
   const daemon = spawn('cat', { detached: true, env: { PATH: process.env.PATH, HOOK_ID: id } });
   onTestFinished(() => void daemon.kill());

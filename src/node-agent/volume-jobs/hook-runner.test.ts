@@ -58,7 +58,7 @@ test('while a hook cannot be killed, no hook starts in its container, also after
   expect(node.events).toEqual(['pre', 'work', 'post', 'killed', 'pre', 'work', 'post']);
 });
 
-test('a new agent kills the hook of the old one, and then runs the post hook', async () => {
+test('a restarted agent kills the hook that was left running, and then runs the post hook', async () => {
   const { node, start, backUp } = fakeNode();
   void backUp(start(), 'db', 'hang');
   await vi.waitFor(() => expect(node.alive.size).toBe(1), { timeout: 60_000 });
@@ -70,16 +70,19 @@ test.each([
   { pre: ['fail'], post: undefined, sparesDaemons: undefined },
   { pre: undefined, post: ['fail'], sparesDaemons: true },
   { pre: undefined, post: ['hang'], sparesDaemons: undefined },
-])('only a post hook that fails without a timeout keeps its daemons: %j', async ({ pre, post, sparesDaemons }) => {
-  const { node, start } = fakeNode();
-  const hook = {
-    pod: 'db',
-    podUid: 'db',
-    container: 'main',
-    pre,
-    post,
-    timeoutMs: post?.[0] === 'hang' ? 50 : 600_000,
-  };
-  await expect(start().around('shop', [hook], async () => undefined, new AbortController().signal)).rejects.toThrow();
-  expect(node.ended.map((run) => run.sparesDaemons)).toEqual([sparesDaemons, sparesDaemons]);
-});
+])(
+  "a failed hook's daemons are spared only if it is a post hook that did not time out: %j",
+  async ({ pre, post, sparesDaemons }) => {
+    const { node, start } = fakeNode();
+    const hook = {
+      pod: 'db',
+      podUid: 'db',
+      container: 'main',
+      pre,
+      post,
+      timeoutMs: post?.[0] === 'hang' ? 50 : 600_000,
+    };
+    await expect(start().around('shop', [hook], async () => undefined, new AbortController().signal)).rejects.toThrow();
+    expect(node.ended.map((run) => run.sparesDaemons)).toEqual([sparesDaemons, sparesDaemons]);
+  },
+);

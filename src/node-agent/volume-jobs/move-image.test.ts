@@ -84,7 +84,7 @@ test('the target adds an exact copy', async () => {
   expect(await move()).toBe(true);
 });
 
-test.each([0, mib + 5, 3 * mib - 1])('a disk that changes byte %i fails the move', async (at) => {
+test.each([0, mib + 5, 3 * mib - 1])("the move fails if the target's disk corrupts byte %i", async (at) => {
   const disk = (image: string) => writeFileSync(image, flipped(readFileSync(image), at));
   await expect(move({ disk })).rejects.toThrow('the copy differs from its source');
 });

@@ -137,7 +137,7 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       expect([repo.freezes, repo.files('locks')]).toEqual([1, []]);
     });
 
-    test('one damaged byte is found and stops expiry; the other files restore, and a repair heals the backup', async () => {
+    test('one damaged byte is found and stops expiry; the undamaged files can be restored, and a repair fixes the backup', async () => {
       await repo.create().maintain();
       const seeds = [1, 2, 3, 4, 5];
       for (const seed of seeds) repo.write(`f${seed}`, noise(seed, 100_000));
@@ -197,7 +197,7 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       expect(repaired).toMatchObject({ damage: '', isPruned: true });
     });
 
-    test('a backup that got a tag, and so a new ID, has not vanished', async () => {
+    test('a backup whose ID changed because it was tagged is not reported as vanished', async () => {
       await repo.create().maintain();
       const { snapshot } = await repo.backUp();
       for (const tag of ['one', 'two']) repo.restic('tag', '--add', tag, '--host', 'shop/a');
@@ -206,7 +206,7 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       expect(report).toMatchObject({ damage: '', isPruned: true });
     });
 
-    test("a deleted claim's forgotten backup is reported, and does not block the prune", async () => {
+    test('a deleted claim\'s backup that was removed with "restic forget" is reported, and does not block the prune', async () => {
       await repo.create().maintain();
       const { snapshot } = await repo.backUp();
       repo.restic('forget', snapshot);
@@ -243,7 +243,9 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       }
     });
 
-    test('a damaged record is reported, and its data restores when damage is allowed', async ({ skip }) => {
+    test('a damaged completion record is reported, and its backup can be restored only with allowDamaged', async ({
+      skip,
+    }) => {
       if (!isRoot) skip();
       const { snapshot } = await repo.create().backUp();
       const { record, bytes } = (await repo.catalog()).backups[0]!;
@@ -262,7 +264,7 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       );
     });
 
-    test("a damaged index fails a trial restore despite the node's cache, and the error names the repair", async () => {
+    test("a damaged index fails a trial restore despite the node's cache, and the error names the repair command", async () => {
       await repo.create().backUp();
       for (const file of repo.files('index')) damageByte(file);
       const trial = (roomBytes: number) =>
@@ -293,7 +295,7 @@ describe.each(programs.map((program, index) => ({ program, name: index === 0 ? '
       }
     });
 
-    test.runIf(isRoot)('a restored volume has as many inodes as the one that was backed up', async () => {
+    test.runIf(isRoot)('a restored volume has at least as many inodes as the one that was backed up', async () => {
       await repo.create().backUp({}, { inodes: 40_000 });
       expect(await inodeCount((await restored()).image)).toBeGreaterThanOrEqual(40_000);
     });

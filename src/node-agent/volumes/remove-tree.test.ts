@@ -69,37 +69,40 @@ it.skipIf(!canMount)(
   },
 );
 
-it.skipIf(!canMount)('an agent that is killed at any step of a removal leaves the data of volumes alone', async () => {
-  const other = join(folder, 'other-disk');
-  await mkdir(other);
-  await mounter.tmpfs(other, 'mode=0755');
-  await fill(other);
-  await fill(join(pod, 'volumes/own'));
-  await show(data, join(pod, 'volumes/same-disk'));
-  await show(other, join(pod, 'volumes/other-disk'));
-  await show(join(data, 'deep'), join(pod, 'subpaths/app/0'));
-  await fill(join(folder, 'logs/default_web_uid-1'));
-  let deaths = 0;
-  // Each agent process is allowed one more step than the previous one, and continues from its leftovers.
-  for (let steps = 0; ; steps++) {
-    const { status, signal, stderr } = spawnSync(process.execPath, [
-      join(import.meta.dirname, 'testing/dying-removal.ts'),
-      folder,
-      String(steps),
-    ]);
-    expect((await filesIn(data)).toSorted()).toEqual(files);
-    expect((await filesIn(other)).toSorted()).toEqual(files);
-    if (status === 0) break;
-    expect({ signal, stderr: String(stderr) }).toEqual({ signal: 'SIGKILL', stderr: '' });
-    deaths++;
-  }
-  expect(deaths).toBeGreaterThan(3);
-  expect(await readdir(join(folder, 'pods'))).toEqual([]);
-  expect(await readdir(join(folder, 'logs'))).toEqual([]);
-  expect(await mounter.below(folder)).toEqual([other]);
-});
+it.skipIf(!canMount)(
+  "an agent that is killed at any step of a pod's removal deletes no data of mounted volumes",
+  async () => {
+    const other = join(folder, 'other-disk');
+    await mkdir(other);
+    await mounter.tmpfs(other, 'mode=0755');
+    await fill(other);
+    await fill(join(pod, 'volumes/own'));
+    await show(data, join(pod, 'volumes/same-disk'));
+    await show(other, join(pod, 'volumes/other-disk'));
+    await show(join(data, 'deep'), join(pod, 'subpaths/app/0'));
+    await fill(join(folder, 'logs/default_web_uid-1'));
+    let deaths = 0;
+    // Each agent process is allowed one more step than the previous one, and continues from its leftovers.
+    for (let steps = 0; ; steps++) {
+      const { status, signal, stderr } = spawnSync(process.execPath, [
+        join(import.meta.dirname, 'testing/dying-removal.ts'),
+        folder,
+        String(steps),
+      ]);
+      expect((await filesIn(data)).toSorted()).toEqual(files);
+      expect((await filesIn(other)).toSorted()).toEqual(files);
+      if (status === 0) break;
+      expect({ signal, stderr: String(stderr) }).toEqual({ signal: 'SIGKILL', stderr: '' });
+      deaths++;
+    }
+    expect(deaths).toBeGreaterThan(3);
+    expect(await readdir(join(folder, 'pods'))).toEqual([]);
+    expect(await readdir(join(folder, 'logs'))).toEqual([]);
+    expect(await mounter.below(folder)).toEqual([other]);
+  },
+);
 
-it('names that are not UTF-8 are counted, get the fsGroup and are removed', async () => {
+it('files whose names are not UTF-8 are counted in disk usage, get the fsGroup and are removed', async () => {
   await mkdir(pod, { recursive: true });
   const file = Buffer.from(`${pod}/café/Müller`, 'latin1');
   await mkdir(Buffer.from(`${pod}/café`, 'latin1'));

@@ -74,7 +74,7 @@ describe('volumePayload', () => {
     });
   });
 
-  it('names what is missing, unless it is optional', () => {
+  it('names a missing ConfigMap or key in its error, and accepts a missing optional ConfigMap', () => {
     expect(() => payload({ configMap: { name: 'nope' } })).toThrow('configmap "nope" not found');
     const items = [{ key: 'nope', path: 'x' }];
     expect(() => payload({ configMap: { name: 'config', items } })).toThrow('non-existent key: nope');
@@ -198,7 +198,7 @@ describe('DiskStorage', () => {
     });
   }
 
-  it('keeps Secrets in memory, also for the next agent, and removes them with the pod', async () => {
+  it('keeps Secret volumes in memory, also across an agent restart, and removes them with the pod', async () => {
     const secret = { name: 'login', secret: { secretName: 'login' } };
     const mount = { name: 'login', mountPath: '/login' };
     const inner = { ...mount, mountPath: '/password', subPath: 'password' };
@@ -242,7 +242,7 @@ describe('DiskStorage', () => {
     expect(options('free', 'all')).toBe('mode=0777');
   });
 
-  it('a subPath in a volume in memory has the sticky bit', async () => {
+  it('a subPath in a memory-backed emptyDir has the sticky bit', async () => {
     const container = testContainer('app', { volumeMounts: [{ name: 'v', mountPath: '/v', subPath: 'sub' }] });
     const volumes = [{ name: 'v', emptyDir: { medium: 'Memory' } }];
     const own = testPod({ containers: [container], volumes });
@@ -315,7 +315,7 @@ describe('DiskStorage', () => {
     expect(await disk.written('uid-1', 'info', 'name')).toBe('web');
   });
 
-  it('keeps a volume where an earlier version put it, because containers have that directory mounted', async () => {
+  it('keeps a Secret volume on disk if an earlier release put it there', async () => {
     const secret = { name: 'login', secret: { secretName: 'login' } };
     const own = testPod({ volumes: [secret] });
     const place = join(folder, 'pods/uid-1/volumes/login');
@@ -324,7 +324,7 @@ describe('DiskStorage', () => {
     expect(await readFile(join(place, 'a'), 'utf8')).toBe('b');
   });
 
-  it('prepares volumes and mounts, follows changes, and removes all of it', async () => {
+  it("prepares volumes and mounts, applies a ConfigMap change, and removes the pod's files", async () => {
     const disk = storage();
     await disk.prepare(pod, context(pod), objects);
     const mounts = await disk.mounts({
@@ -365,7 +365,7 @@ describe('DiskStorage', () => {
     expect(await disk.terminationMessage('uid-1', 'app', 4)).toBe('');
   });
 
-  it('refuses a volume of an unknown kind', async () => {
+  it('refuses a volume of an unsupported kind', async () => {
     const odd = testPod({ volumes: [{ name: 'v', csi: { driver: 'x' } }] });
     await expect(storage().prepare(odd, context(odd), objects)).rejects.toThrow('volume "v" is of a kind');
   });

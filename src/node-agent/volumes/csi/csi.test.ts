@@ -225,7 +225,7 @@ describe.skipIf(!canMount)('CSI volumes', () => {
     expect((await stat(await shownTo(storage, pod))).gid).toBe(1234);
   });
 
-  it('an emptyDir is stored and measured where backup agents look for it, and is removed with the pod', async () => {
+  it("an emptyDir is stored at kubelet's path, survives an agent restart, and is removed with the pod", async () => {
     const storage = await startAgent();
     const scratch = { name: 'data', emptyDir: {} };
     const pod = podOf('uid-1');
@@ -276,7 +276,7 @@ describe.skipIf(!canMount)('CSI volumes', () => {
     expect(methods(driver)).toEqual(['Stage', 'Publish', 'Unpublish', 'Unstage', 'Stage', 'Publish']);
   });
 
-  it('a driver that fails, hangs or is missing produces a clear error, and blocks no other volume', async () => {
+  it('a missing, failing or hanging driver is reported, and a hanging call does not block another volume', async () => {
     const storage = await startAgent();
     const pod = podOf('uid-1');
     await expect(prepare(storage, pod)).rejects.toThrow(
@@ -410,7 +410,7 @@ describe.skipIf(!canMount)('CSI volumes', () => {
     await writeFile(join(writable!.hostPath, 'file'), '');
   });
 
-  it("every pod has a directory below kubelet's, and volume records use kubelet's field names", async () => {
+  it("a pod has a directory in kubelet's pods directory even without volumes, and volume records use kubelet's field names", async () => {
     const storage = await startAgent();
     const driver = await startDriver();
     await mkdir(driver.folderOf('vol'));
@@ -426,7 +426,7 @@ describe.skipIf(!canMount)('CSI volumes', () => {
     expect(await readdir(join(folder, 'kubelet/pods'))).toEqual([]);
   });
 
-  it('a volume is mounted once it is attached, and is reported as in use until all pods release it', async () => {
+  it('a volume is mounted with its attachment metadata, and is reported as in use until the pod releases it', async () => {
     put('csidrivers', { metadata: { name }, spec: {} } as CSIDriver);
     const storage = await startAgent();
     const driver = await startDriver();

@@ -116,7 +116,7 @@ async function settle(): Promise<void> {
 const grant = (epoch = 'e') => leases.take({ ...leases.ask()!, epoch, granted: true });
 const starts = () => runtime.calls.filter((call) => call.startsWith('start ')).length;
 
-it('a pod starts once there is a lease, stops before it expires, and restarts with the next lease', async () => {
+it('a pod starts once the node has a volume lease, stops before the lease expires, and restarts with the next lease', async () => {
   start('move');
   await until(() => leases.has('uid-1'));
   await settle();
@@ -140,7 +140,7 @@ it('a pod starts once there is a lease, stops before it expires, and restarts wi
   expect(volumes.filter((step, index) => step !== volumes[index - 1])).toEqual(['mount', 'unmount', 'mount']);
 });
 
-it('a pod that was replaced in the API meanwhile does not start', async () => {
+it('a pod that was replaced in the API while it waited for the lease mounts no volumes', async () => {
   known = { ...pod, metadata: { ...pod.metadata, uid: 'another' } };
   start('move');
   await until(() => leases.has('uid-1'));
@@ -149,7 +149,7 @@ it('a pod that was replaced in the API meanwhile does not start', async () => {
   expect(volumes).toEqual([]);
 });
 
-it('a pod whose volumes stay on a lost node needs no lease', async () => {
+it('a pod whose volumes do not fail over on node loss needs no lease', async () => {
   start('stay');
   await until(() => starts() === 1);
   expect(leases.ask()).toBeUndefined();

@@ -115,7 +115,7 @@ test('reports a denial, and retries with a new key after a growing delay', async
   expect(warnings).toEqual(['Denied', 'Denied']);
 });
 
-test('creates a deleted request again', async () => {
+test('recreates a PodCertificateRequest that was deleted', async () => {
   await start();
   delivered.clear();
   await pass(1);
@@ -135,7 +135,7 @@ test('keeps its certificate while renewal fails, and warns once when it is overd
   expect(requested).toHaveLength(2);
 });
 
-test('does not flood the signer when the clock of the node is ahead', async () => {
+test("does not request another certificate at once if the node's clock is already past beginRefreshAt", async () => {
   await start();
   const status = await issuedStatus(ca, requested[0]!.stub, clock.nowMs());
   clock.wallOffsetMs = 15 * minuteMs;

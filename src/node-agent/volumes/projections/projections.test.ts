@@ -50,7 +50,7 @@ test('an optional bundle is written empty only once a master has confirmed that 
   expect(await read('ca')).toBe('');
 });
 
-test('a deleted bundle keeps its file, and the rest of the volume is still renewed', async () => {
+test('the file of a deleted ClusterTrustBundle is kept, and the token in the same volume is still renewed', async () => {
   anchors = { bundles: 1, pem: 'roots' };
   await prepare(trusting(false));
   anchors = { bundles: 0, pem: '' };
@@ -59,7 +59,7 @@ test('a deleted bundle keeps its file, and the rest of the volume is still renew
   expect(events).toEqual(['volume "v" keeps its files: clustertrustbundle "roots" not found']);
 });
 
-test('a volume that an older agent wrote without the bundle stays usable', async () => {
+test('the token is still renewed in a volume that an older agent wrote without the bundle', async () => {
   await prepare([{ name: 'v', projected: { sources: [token] } }]);
   await prepare(trusting(false), 'second');
   expect(await read('token')).toBe('second');

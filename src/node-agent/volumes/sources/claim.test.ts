@@ -101,7 +101,7 @@ it.each([
   expect((await mountsOf(pod))[0]).toMatchObject({ propagation });
 });
 
-it('names the missing path or claim in its errors', async () => {
+it('reports a missing path, a missing claim, and a Block volume in volumeMounts', async () => {
   const pod = podOf('uid-1');
   const missing = { local: { path: '/no/such' } };
   await expect(prepare(pod, missing)).rejects.toThrow('path "/no/such" of volume "pv" does not exist on this node');

@@ -130,7 +130,7 @@ it('does not log out of a session that existed before', async () => {
   expect(await machine.sessions()).toEqual(['session1']);
 });
 
-it('reads the record of earlier versions', async () => {
+it('logs out of a session that an earlier release recorded', async () => {
   await machine.iscsiadm(['-m', 'node', '-T', iscsi.iqn, '-p', portal, '-I', 'default', '-o', 'new']);
   await machine.logIn({ target: iscsi.iqn, portal, interface: 'default' });
   await mkdir(join(folder, 'pods/uid-1/iscsi'), { recursive: true });
@@ -142,7 +142,7 @@ it('reads the record of earlier versions', async () => {
   expect(await readdir(join(folder, 'pods/uid-1/iscsi'))).toEqual([]);
 });
 
-it('uses another portal when the first does not respond, and stays with it', async () => {
+it('uses another portal when the first does not respond, and keeps using it for the next pod', async () => {
   machine.refusals.set(portal, 4);
   const portals = ['192.0.2.2'];
   await show('uid-1', { portals });
@@ -210,7 +210,7 @@ it('strips a trailing line feed from Secret values, and rejects multi-line ones'
   expect(() => password('a\nb')).toThrow('has more than one line');
 });
 
-it('normalizes every form of portal address', () => {
+it('normalizes IPv4, IPv6 and host name portals, with and without a port', () => {
   expect(['192.0.2.1', 'san:860', '2001:db8::1', '[2001:db8::1]', '[2001:db8::1]:860'].map(portalOf)).toEqual([
     '192.0.2.1:3260',
     'san:860',
