@@ -93,7 +93,7 @@ export async function loadCa({ certificatePem, keyPem }: CertificateAndKey): Pro
   const [own] = all
     .filter((one) => one.checkPrivateKey(privateKey))
     .sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
-  if (!own) throw new Error('none of the certificates belongs to the key');
+  if (!own) throw new Error('none of the certificates matches the private key');
   if (!own.ca) throw new Error(`the certificate of "${own.subject}" cannot sign other certificates: it is not a CA`);
   const certificate = new x509.X509Certificate(own.raw);
   // Cross-signed certificates from older CAs are stored after the key.
@@ -155,11 +155,14 @@ async function sign(
   publicKey: CryptoKey | x509.PublicKey,
 ): Promise<string> {
   const { commonName, organizations, dnsNames = [], ips = [], usages, days = certificateDays } = request;
-  if (commonName === '') throw new RangeError('issue a certificate: the common name is empty');
-  for (const ip of ips) if (isIP(ip) === 0) throw new RangeError(`issue a certificate: "${ip}" is not an IP address`);
+  if (commonName === '') throw new RangeError('cannot issue a certificate: the common name is empty');
+  for (const ip of ips)
+    if (isIP(ip) === 0) throw new RangeError(`cannot issue a certificate: "${ip}" is not an IP address`);
   const lifeMs = days * dayMs;
   if (!(lifeMs >= shortestLifeMs))
-    throw new RangeError(`issue a certificate: a lifetime of ${days} days is too short: it must be at least a minute`);
+    throw new RangeError(
+      `cannot issue a certificate with a lifetime of ${days} days: the lifetime must be at least a minute`,
+    );
   const nowMs = Date.now();
   const authorityEndsMs = ca.certificate.notAfter.getTime();
   if (authorityEndsMs <= nowMs)

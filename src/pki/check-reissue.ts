@@ -26,16 +26,16 @@ export function reissueProblem(
   try {
     certificate = new X509Certificate(readFileSync(certFile));
   } catch {
-    return force ? undefined : `${certFile} is not a readable certificate: --force replaces it`;
+    return force ? undefined : `${certFile} is not a readable certificate: use --force to replace it`;
   }
   const { CN: owner = '', O = [] } = certificate.toLegacyObject().subject;
   if (certificate.ca || owner !== commonName)
     return `${certFile} belongs to "${owner}", not to "${commonName}": choose another name, or move that file and its key away`;
   if (force) return undefined;
   const groups = [O].flat();
-  const advice = `--force issues a new one; copies of the old one stay valid until ${certificate.validTo}`;
+  const advice = `use --force to issue a new certificate; copies of the old one stay valid until ${certificate.validTo}`;
   if (new Set(groups).symmetricDifference(new Set(organizations)).size > 0)
-    return `${certFile} has other groups (${groups.join(', ') || 'none'}): ${advice}`;
+    return `${certFile} was issued for different groups (${groups.join(', ') || 'none'}): ${advice}`;
   if (days !== undefined && Date.parse(certificate.validTo) > Date.now() + days * dayMs)
     return `${certFile} is valid for longer than ${days} days: ${advice}`;
   return undefined;

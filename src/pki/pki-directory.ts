@@ -76,7 +76,7 @@ export class PkiDirectory {
       const keptFile = join(this.path, replacedKeyPrefix + randomBytes(6).toString('hex'));
       renameDurablySync(keyFile, keptFile);
       process.stderr.write(
-        `warning: ${this.caFile} was missing, so a new CA is created. The earlier ca.key is kept as ${keptFile}. To go back to the earlier CA, restore its ca.crt and rename that file to ca.key.\n`,
+        `warning: ${this.caFile} was missing, so a new CA is being created. The earlier ca.key is kept as ${keptFile}. To go back to the earlier CA, restore its ca.crt and rename the kept key to ca.key.\n`,
       );
     }
     writeAtomically(keyFile, authority.keyPem, 0o600);
@@ -110,7 +110,9 @@ export class PkiDirectory {
     const keyFile = join(this.path, 'ca.key');
     const hasKey = existsSync(keyFile);
     if (!this.exists && !hasKey)
-      throw new Error(`no CA in ${this.path} (ca.crt and ca.key): run "trimast pki init --pki ${this.path}" first`);
+      throw new Error(
+        `there is no CA in ${this.path} (ca.crt and ca.key): run "trimast pki init --pki ${this.path}" first`,
+      );
     if (!hasKey) throw new Error(`${keyFile} is missing: issue the certificate on a machine that has the CA's key`);
     if (!this.exists)
       throw new Error(
@@ -137,7 +139,7 @@ function isGood(certFile: string, { dnsNames = [], ips = [], days = 365 }: Certi
     if (Date.parse(certificate.validTo) - Date.now() < Math.min(renewBeforeMs, (days * dayMs) / 4)) return false;
     return dnsNames.every((name) => certificate.checkHost(name)) && ips.every((ip) => certificate.checkIP(ip));
   } catch (cause) {
-    throw new Error(`read ${certFile}: it is not a valid certificate; remove it to have it reissued`, { cause });
+    throw new Error(`cannot read ${certFile} as a certificate: remove it to have it reissued`, { cause });
   }
 }
 

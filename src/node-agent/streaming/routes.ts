@@ -92,6 +92,6 @@ function decodeSegments(path: string): string[] {
   try {
     return path.split('/').slice(1).map(decodeURIComponent);
   } catch (error) {
-    throw new ApiError('BadRequest', `path "${path}" is not valid`, undefined, { cause: error });
+    throw new ApiError('BadRequest', `path "${path}" has invalid percent-encoding`, undefined, { cause: error });
   }
 }

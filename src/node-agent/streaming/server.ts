@@ -185,7 +185,7 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
       } else if (route.kind === 'addresses') {
         await handleAddresses(options.addresses, request, response);
       } else if (route.kind === 'volumeJobs' || route.kind === 'volumeImage') {
-        if (!options.volumeJobs) throw new ApiError('NotFound', 'this node has no local volumes');
+        if (!options.volumeJobs) throw new ApiError('NotFound', 'this node does not support local volumes');
         await options.volumeJobs[route.kind === 'volumeJobs' ? 'answerJob' : 'answerImage'](
           route.id,
           request,

@@ -57,7 +57,7 @@ export class TokenCallers {
     if (!access)
       throw new ApiError(
         'Forbidden',
-        `user "${user.username}" may not make this request to a node: no bearer token grants access to it`,
+        `user "${user.username}" may not make this request to a node: it requires a client certificate, not a bearer token`,
       );
     for (const subresource of access.subresources) {
       if (await this.#mayDo(user, access.verb, subresource)) return;

@@ -34,7 +34,7 @@ export async function acceptProcessStreams(
       if (chosen === undefined) {
         throw new ApiError(
           'BadRequest',
-          `no common WebSocket subprotocol: offered "${offered.join(', ')}", supported: ${webSocketProtocols.filter(Boolean).join(', ')}`,
+          `the client offered no supported WebSocket subprotocol (offered: "${offered.join(', ')}"; supported: ${webSocketProtocols.filter(Boolean).join(', ')})`,
         );
       }
       return webSocketStreams(await acceptWebSocket(upgrade, chosen), upgrade.socket, chosen, selection);
@@ -116,7 +116,7 @@ function acceptSpdy({ request, socket, head }: UpgradeRequest, protocol: string)
   if (!offered.includes(protocol)) {
     throw new ApiError(
       'Forbidden',
-      `no common stream protocol: offered "${offered.join(', ')}", supported: ${protocol}`,
+      `the client offered no supported stream protocol (offered: "${offered.join(', ')}"; supported: ${protocol})`,
     );
   }
   socket.write(

@@ -77,7 +77,7 @@ export async function backUpFrom(
   // Checks again, because another cluster may have taken over the repository during the upload.
   requireOwner(after, job.cluster);
   const data = after.unrecorded.find((one) => one.attempt === attempt);
-  if (!data) throw new Error('restic ended without saving a snapshot');
+  if (!data) throw new Error('restic exited without saving a snapshot');
   const { dataBytes } = seen;
   const record = { cluster: job.cluster ?? '', counter: before.lastCounter + 1, dataBytes, inodes, consistency };
   const directory = consistency === 'live' ? job.source?.directory : undefined;

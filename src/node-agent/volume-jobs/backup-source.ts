@@ -34,7 +34,7 @@ export interface SourceContext extends JobControl {
 }
 
 const annotated = (key: keyof typeof sourceAnnotations, value: string) => `${sourceAnnotations[key]}=${value}`;
-const orLive = `or give its pod a hook that dumps the data and annotate the claim with ${annotated('consistency', 'live')}`;
+const orLive = `or give the claim's pod a backup hook that dumps the data and annotate the claim with ${annotated('consistency', 'live')}`;
 
 /**
  * Calls `read` with the volume's data. What `read` reads is a valid backup only if the returned promise resolves. A
@@ -63,9 +63,12 @@ export async function withBackupSource<T>(
     }
     if (!(cause instanceof NoRoomError)) throw cause;
     if (consistency !== 'snapshot' && !(await isInUse())) return readUnused(job, context, read);
-    throw new Error(`${cause.message}. Add a disk to the node, back the claim up while no pod uses it, ${orLive}`, {
-      cause,
-    });
+    throw new Error(
+      `${cause.message}. Add a disk to the node, back up the claim while no pod uses it (without consistency=snapshot), ${orLive}`,
+      {
+        cause,
+      },
+    );
   }
 }
 

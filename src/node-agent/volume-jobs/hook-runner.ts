@@ -59,7 +59,7 @@ export class HookRunner {
       for (const { pod, podUid, container, pre, post, timeoutMs } of hooks) {
         const where = `pod "${pod}", container "${container}"`;
         const containerId = await this.#runningContainer(namespace, { pod, podUid, container });
-        if (containerId === undefined) throw new Error(`${where} has backup hooks and is not running`);
+        if (containerId === undefined) throw new Error(`${where} has backup hooks but is not running`);
         const target = { containerId, timeoutMs };
         if (post) posts.unshift({ ...target, title: `post hook in ${where}`, command: post });
         if (post) writeKept(this.#file, posts);
@@ -153,7 +153,7 @@ export class HookRunner {
       this.#keepRun(containerId, { ...run, ...this.#runs.get(containerId), sparesDaemons: true });
     await this.#endLastRun(containerId);
     if (!outcome)
-      throw new Error(`${title} ${deadline.aborted ? `did not end within ${timeoutMs / 1000} s` : 'was canceled'}`);
+      throw new Error(`${title} ${deadline.aborted ? `did not finish within ${timeoutMs / 1000} s` : 'was canceled'}`);
     const words = errors.replace(/[\s\p{Cc}]+/gu, ' ').trim();
     throw new Error([title, outcome.message, words].filter(Boolean).join(': '));
   }

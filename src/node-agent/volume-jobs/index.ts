@@ -63,7 +63,7 @@ export class VolumeJobs {
 
   /** @throws ApiError */
   async answerJob(id: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    if (request.method !== 'POST') throw new ApiError('MethodNotAllowed', 'volume jobs are sent with POST');
+    if (request.method !== 'POST') throw new ApiError('MethodNotAllowed', 'a volume job must be sent with POST');
     if (!(Number(request.headers['content-length']) <= maxRequestBytes))
       throw new ApiError(
         'RequestEntityTooLarge',
@@ -73,7 +73,7 @@ export class VolumeJobs {
     response.once('close', () => left.abort());
     // The parser's message is dropped, because it could quote the job's repository credentials.
     const job = (await json(request).catch(() => {
-      throw new ApiError('BadRequest', 'the volume job is not JSON');
+      throw new ApiError('BadRequest', 'the volume job is not valid JSON');
     })) as Job;
     const answer = await this.#table.follow(id, (control) => this.#run(job, control), left.signal);
     response.setHeader('content-type', 'application/json').end(JSON.stringify(answer));

@@ -92,7 +92,7 @@ function create(options: ResticOptions): Promise<boolean> {
       // prefix. So this opens an existing repository instead.
       await runRestic(['cat', 'config', '--no-lock'], options).catch(({ message }: Error) => {
         throw new Error(
-          `${error.message}. These keys cannot create a repository, and none could be opened: ${message}`,
+          `${error.message}. The access keys are not allowed to create a repository, and no existing repository could be opened: ${message}`,
         );
       });
       return false;

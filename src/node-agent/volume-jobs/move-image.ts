@@ -75,10 +75,10 @@ function openImage(
       checkServerIdentity: (name, certificate) =>
         certificate.subject.CN === nodePrefix + nodeName
           ? checkServerIdentity(name, certificate)
-          : new Error(`the certificate belongs to "${certificate.subject.CN}"`),
+          : new Error(`the certificate belongs to "${certificate.subject.CN}", not to that node`),
     });
     request.on('error', reject);
-    request.on('timeout', () => request.destroy(new Error(`no data for ${idleTimeoutMs / 1000} s`)));
+    request.on('timeout', () => request.destroy(new Error(`no data was received for ${idleTimeoutMs / 1000} s`)));
     request.on('response', (response) => {
       if (response.statusCode === 200) return resolve(response);
       response.once('data', (text) => request.destroy(new Error(`HTTP ${response.statusCode}: ${text}`)));

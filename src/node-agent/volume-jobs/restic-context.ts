@@ -30,6 +30,9 @@ export function resticOptions(repository: Repository, { folder, signal }: Reposi
 export async function requireDirectory(url: string): Promise<void> {
   if (!url.startsWith('/')) return;
   await stat(url).catch((cause: NodeJS.ErrnoException) => {
-    throw new Error(`cannot use ${url} (${cause.code}): every node must have the same directory mounted`, { cause });
+    throw new Error(
+      `cannot use the backup directory ${url} (${cause.code}): the same directory must be mounted on every node`,
+      { cause },
+    );
   });
 }

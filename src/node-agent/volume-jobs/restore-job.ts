@@ -66,7 +66,7 @@ function chooseBackup({ backups, unrecorded, warnings }: Restorable, job: JobReq
   const stored = [...backups, ...(job.allowDamaged ? unrecorded : [])].find(isAsked);
   if (stored) return stored;
   const why = unrecorded.some(isAsked)
-    ? `${job.snapshot} has no readable completion record and may be incomplete: "--allow-damaged" restores it`
+    ? `backup ${job.snapshot} has no readable completion record and may be incomplete: use "--allow-damaged" to restore it anyway`
     : `the repository has no volume backup ${job.snapshot}`;
   throw new Error([why, ...warnings].join('; '));
 }
@@ -74,7 +74,7 @@ function chooseBackup({ backups, unrecorded, warnings }: Restorable, job: JobReq
 export async function restore(job: JobRequests['restore'], context: ResticJobContext): Promise<object> {
   await context.disks.add(volumeRecord(job), async (image) => {
     const stored = chooseBackup(await readBackups(resticOptions(job.repository, context), context), job);
-    if (stored.isBlock !== job.isBlock) throw new Error('the backup and the claim differ in volumeMode');
+    if (stored.isBlock !== job.isBlock) throw new Error('the backup and the claim have different volumeModes');
     if (job.isBlock && stored.bytes > job.bytes)
       throw new Error(`the backup needs a volume of at least ${stored.bytes} bytes`);
     await restoreImage(stored, job, image, context);
@@ -89,7 +89,7 @@ export async function verify(job: JobRequests['verify'], context: ResticJobConte
   const { backups, warnings } = await readBackups(options, context);
   // An unreadable snapshot may be this claim's newest backup.
   if (warnings.some((text) => unreadSnapshot.test(text)))
-    throw new Error(`some snapshots of the repository cannot be read: ${warnings.join('; ')}`);
+    throw new Error(`some snapshots in the repository cannot be read: ${warnings.join('; ')}`);
   const stored = backups.find(({ uid }) => uid === job.claimUid);
   if (!stored) throw new Error('the repository has no backup of this claim');
   const { id, namespace, name, bytes, isBlock, record } = stored;
@@ -141,14 +141,14 @@ export async function restoreImage(stored: StoredVolume, target: Target, image: 
       await runRestic([...args, '--target=.'], { ...options, within });
     }
   } catch (cause) {
-    const holes = isSparse ? '' : ' (restic 0.14 fills the holes of sparse files)';
+    const holes = isSparse ? '' : ' (restic 0.14 restores sparse files at their full size)';
     if (faults.isFull)
       throw new Error(`the files do not fit into ${mibText(target.bytes)}${holes}: restore with a larger --size`, {
         cause,
       });
     if (!faults.isDamaged) throw cause;
     const advice = 'an older backup may be intact, and "restore --allow-damaged" restores the files that can be read';
-    throw new Error(`some data of the backup cannot be read; ${advice}: ${(cause as Error).message}`, { cause });
+    throw new Error(`some data in the backup cannot be read; ${advice}: ${(cause as Error).message}`, { cause });
   } finally {
     clearInterval(telling);
   }

@@ -39,7 +39,7 @@ export async function startDisks(config: AgentConfig, folder: KubeletFolder, log
       logger,
     });
   } catch (error) {
-    logger.error({ err: error }, 'cannot start local volumes on this node');
+    logger.error({ err: error }, 'cannot start the local volume driver: this node runs without local volumes');
     return { stop: () => undefined };
   }
 }

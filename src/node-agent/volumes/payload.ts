@@ -69,7 +69,7 @@ function tokenFile(
   objects: PodObjects,
 ): Payload {
   const token = objects.token?.(source);
-  if (token === undefined) throw new MissingObjectError('there is no token for the service account yet');
+  if (token === undefined) throw new MissingObjectError('the service account token has not been issued yet');
   return credentialFiles([[source.path, token]], mode, context);
 }
 
@@ -159,6 +159,9 @@ function downwardFiles(
 function checkPath(path: string): string {
   const parts = path.split('/');
   const bad = path === '' || path.startsWith('/') || parts.includes('..') || path.startsWith('..');
-  if (bad || Buffer.byteLength(path) > MAX_PATH_BYTES) throw new Error(`"${path}" is not a path within a volume`);
+  if (bad || Buffer.byteLength(path) > MAX_PATH_BYTES)
+    throw new Error(
+      `"${path}" is not a valid path in a volume: it must be relative, have 1 to ${MAX_PATH_BYTES} bytes, and neither start with ".." nor contain a ".." element`,
+    );
   return path;
 }

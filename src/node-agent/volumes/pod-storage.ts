@@ -209,7 +209,9 @@ class DiskStorage implements PodStorage {
     for (const mount of container.volumeMounts ?? []) {
       const volume = pod.spec.volumes?.find(({ name }) => name === mount.name);
       if (!volume)
-        throw new Error(`container "${container.name}" mounts volume "${mount.name}", which is not in the pod`);
+        throw new Error(
+          `container "${container.name}" mounts volume "${mount.name}", which is not in the pod's spec.volumes`,
+        );
       mounts.push(await this.#volumeMount(request, volume, mount, mounts.length));
     }
     const taken = new Set(mounts.map(({ containerPath }) => containerPath));
@@ -232,7 +234,10 @@ class DiskStorage implements PodStorage {
     return Promise.all(
       (container.volumeDevices ?? []).map(async ({ name, devicePath }) => {
         const volume = pod.spec.volumes?.find((one) => one.name === name);
-        if (!volume) throw new Error(`container "${container.name}" uses device "${name}", which is not in the pod`);
+        if (!volume)
+          throw new Error(
+            `container "${container.name}" uses volume "${name}" as a device, but it is not in the pod's spec.volumes`,
+          );
         const refusal = `container "${container.name}" cannot use volume "${name}" as a device`;
         if (!isClaimVolume(volume) && !volume.hostPath)
           throw new Error(`${refusal}: only a PersistentVolumeClaim with volumeMode Block can be in volumeDevices`);
@@ -241,7 +246,7 @@ class DiskStorage implements PodStorage {
         // A claim must be a block device: given a directory, the runtime would grant every device node in it. A
         // hostPath is not checked, because it can name any device anyway.
         if (!volume.hostPath && !(await stat(hostPath)).isBlockDevice())
-          throw new Error(`${refusal}: it is not a block device: use a claim with volumeMode Block`);
+          throw new Error(`${refusal}: it is not a block device; use a claim with volumeMode Block`);
         return { containerPath: devicePath, hostPath, readOnly: !sourceOf(this.#sources, volume).isWritable(volume) };
       }),
     );

@@ -125,7 +125,7 @@ export class PodTokens {
       if (!held || held.expiresAtMs <= askedMs) throw error;
       logger.warn(
         { err: error, pod: `${metadata.namespace}/${metadata.name}` },
-        'cannot renew the token; the old one is still valid',
+        'cannot renew the service account token; the current token is still valid',
       );
       tokens.set(keyOf(source), { ...held, requestedMs, refreshAtMs: askedMs + retryMs });
     }

@@ -50,7 +50,7 @@ async function removeEntry(parent: FileHandle, name: BytePath, mount: string, pa
 }
 
 function stillMounted(path: string): Error {
-  return new Error(`"${path}" is still mounted: it is left as it is, and so are its parent directories`);
+  return new Error(`"${path}" is still mounted, so neither it nor its parent directories were removed`);
 }
 
 async function mountOf(folder: FileHandle): Promise<string> {

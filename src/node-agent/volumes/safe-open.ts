@@ -29,7 +29,7 @@ export function descriptorPath(handle: FileHandle): string {
 export async function openInside(folder: string, path: string, create = false): Promise<FileHandle> {
   const what = `path "${path}"`;
   if (path.startsWith('/') || path.split('/').includes('..')) {
-    throw new Error(`${what} must be relative and without ".."`);
+    throw new Error(`${what} must be relative and must not contain ".."`);
   }
   const root = await realpath(folder);
   const { existing, missing } = await resolve(root, path);
@@ -57,7 +57,7 @@ export async function readInside(folder: string, path: string): Promise<string |
   if (!place) return undefined;
   try {
     const stats = await place.stat();
-    if (!stats.isFile()) throw new Error(`"${path}" is not a file`);
+    if (!stats.isFile()) throw new Error(`"${path}" is not a regular file`);
     if (stats.size > MAX_READ_BYTES) throw new Error(`"${path}" is larger than ${MAX_READ_BYTES} bytes`);
     const file = await open(descriptorPath(place), constants.O_RDONLY | constants.O_NONBLOCK);
     try {
@@ -96,7 +96,7 @@ async function step(parent: FileHandle, name: string, what: string): Promise<Fil
   const handle = await open(join(descriptorPath(parent), name), O_PATH | constants.O_NOFOLLOW);
   if ((await handle.stat()).isSymbolicLink()) {
     await handle.close();
-    throw new Error(`${what} changed into a link while it was opened`);
+    throw new Error(`${what} was replaced by a symlink while it was being opened`);
   }
   await parent.close();
   return handle;

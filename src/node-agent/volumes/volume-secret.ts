@@ -18,7 +18,9 @@ export async function readVolumeSecret(api: Pick<NodeApi, 'get'>, { namespace, n
   try {
     return textsOf(await api.get<Secret>(resources.secrets, { namespace, name: name! }));
   } catch (error) {
-    throw new Error(`secret "${namespace}/${name}" of the volume: ${(error as Error).message}`, { cause: error });
+    throw new Error(`cannot read the volume's secret "${namespace}/${name}": ${(error as Error).message}`, {
+      cause: error,
+    });
   }
 }
 

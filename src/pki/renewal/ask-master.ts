@@ -41,15 +41,15 @@ function send(where: { host: string; port: number } & IdentityPems, path: string
       response.setEncoding('utf8');
       response.on('data', (piece: string) => {
         text += piece;
-        if (text.length > maxAnswerBytes) call.destroy(new Error('the response is too large'));
+        if (text.length > maxAnswerBytes) call.destroy(new Error("the master's response is too large"));
       });
       response.once('end', () => {
         if (response.statusCode === 200) resolve(text);
-        else reject(new Error(messageOf(text) || `the master answered ${response.statusCode}`));
+        else reject(new Error(messageOf(text) || `the master responded with HTTP ${response.statusCode}`));
       });
       response.once('error', reject);
     });
-    call.once('timeout', () => call.destroy(new Error(`no answer within ${timeoutMs} ms`)));
+    call.once('timeout', () => call.destroy(new Error(`the master did not respond within ${timeoutMs} ms`)));
     call.once('error', reject);
     call.end(question && JSON.stringify(question));
   });

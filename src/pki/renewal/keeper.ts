@@ -169,7 +169,7 @@ class Keeper {
     const masters = this.#options.masters();
     const start = this.#next++;
     const order = masters.map((_, index) => masters[(start + index) % masters.length]!);
-    let failure: unknown = new Error('no master is known');
+    let failure: unknown = new Error('no master address is known');
     for (const master of first === undefined ? order : [first, ...order.filter((one) => one !== first)]) {
       try {
         return { answer: await askMaster<T>(master, pems, certificatesPath + path, question), master };

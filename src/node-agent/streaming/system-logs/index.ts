@@ -32,14 +32,19 @@ export async function handleSystemLogs(
   params: URLSearchParams,
   response: ServerResponse,
 ): Promise<void> {
-  if (!logs) throw new ApiError('NotFound', 'this node serves no system logs: see enableSystemLogHandler');
+  if (!logs)
+    throw new ApiError(
+      'NotFound',
+      "system logs are disabled on this node: see enableSystemLogHandler in the agent's configuration",
+    );
   const query = parseLogQuery(params);
   if (query && !logs.allowsQuery)
     throw new ApiError(
       'BadRequest',
-      "log queries are off on this node: set enableSystemLogQuery in the agent's configuration",
+      "log queries are disabled on this node: set enableSystemLogQuery in the agent's configuration",
     );
-  if (query && path !== '') throw new ApiError('BadRequest', 'a log query takes no path: use /logs/?query=NAME');
+  if (query && path !== '')
+    throw new ApiError('BadRequest', 'a log query cannot be combined with a path: use /logs/?query=NAME');
   // Log lines are untrusted: a browser must not render them.
   response.setHeader('content-type', 'text/plain; charset=utf-8').setHeader('x-content-type-options', 'nosniff');
   try {
@@ -54,7 +59,7 @@ export async function handleSystemLogs(
 
 async function sendPath({ directory }: SystemLogs, path: string, response: ServerResponse): Promise<void> {
   const handle = await openLog(directory, path);
-  if (!handle) throw new ApiError('NotFound', `"${path}" is not in the node's log directory`);
+  if (!handle) throw new ApiError('NotFound', `"${path}" was not found in the node's log directory`);
   try {
     if (!(await handle.stat()).isDirectory()) return await copyLog(handle, response);
     const base = path === '' || path.endsWith('/') ? '' : `${encodeURIComponent(basename(path))}/`;

@@ -43,7 +43,8 @@ export async function copyJournal(journalctl: string, args: readonly string[], o
       else yield chunk;
     }
     await closed;
-    if (child.killed) yield `\ntruncated at ${TIMEOUT_MS / 1000} s or ${MAX_JOURNAL_BYTES} bytes: narrow the query\n`;
+    if (child.killed)
+      yield `\nthe output was truncated at the limit of ${TIMEOUT_MS / 1000} s or ${MAX_JOURNAL_BYTES} bytes: narrow the query\n`;
     else yield problem;
   }
   await pipeline(limited, output, { end: false }).finally(() => child.kill());

@@ -24,22 +24,22 @@ export function parseLogQuery(params: URLSearchParams): LogQuery | undefined {
   const file = names.find((name) => name.includes('/'));
   if (file !== undefined) {
     if (names.length > 1 || filters.length > 0)
-      throw invalid('query', 'a query for a file cannot have other names or options');
+      throw invalid('query', 'a file cannot be combined with other query values or with options such as tailLines');
     return { file };
   }
   if (names.length > MAX_SERVICES) throw invalid('query', `must name at most ${MAX_SERVICES} services`);
   const wrong = names.find((name) => !SERVICE_NAME.test(name));
-  if (wrong !== undefined) throw invalid('query', `"${wrong}" is not the name of a service`);
+  if (wrong !== undefined) throw invalid('query', `"${wrong}" is not a valid service name`);
   return { services: names, filters };
 }
 
 function filtersOf(params: URLSearchParams): string[] {
   const [since, until] = [seconds(params, 'sinceTime'), seconds(params, 'untilTime')];
   if (since !== undefined && until !== undefined && since > until)
-    throw invalid('untilTime', 'must be after sinceTime');
+    throw invalid('untilTime', 'must not be before sinceTime');
   const pattern = params.get('pattern') || undefined;
   if (pattern !== undefined && (pattern.length > MAX_PATTERN_CHARS || pattern.includes('\0')))
-    throw invalid('pattern', `must be text of at most ${MAX_PATTERN_CHARS} characters`);
+    throw invalid('pattern', `must have at most ${MAX_PATTERN_CHARS} characters and no NUL character`);
   const options = [
     ['--since=@', since],
     ['--until=@', until],
@@ -54,7 +54,7 @@ function seconds(params: URLSearchParams, name: string): number | undefined {
   const text = params.get(name);
   if (!text) return undefined;
   const ms = RFC_3339.test(text) ? Date.parse(text) : Number.NaN;
-  if (Number.isNaN(ms)) throw invalid(name, `"${text}" is not a time such as 2027-01-31T12:00:00Z`);
+  if (Number.isNaN(ms)) throw invalid(name, `"${text}" is not an RFC 3339 time, such as 2027-01-31T12:00:00Z`);
   return Math.max(0, Math.floor(ms / 1000));
 }
 

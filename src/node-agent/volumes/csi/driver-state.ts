@@ -16,9 +16,9 @@ const ANSWER_WITHIN_MS = 10_000;
 const VOLUME_CONDITION = 4 as NodeCapability;
 
 const kinds: Readonly<Record<number, string>> = {
-  [Health.DEGRADED]: 'it is degraded',
-  [Health.INACCESSIBLE]: 'it cannot be reached',
-  [Health.DATA_LOSS]: 'it has lost data',
+  [Health.DEGRADED]: 'the volume is degraded',
+  [Health.INACCESSIBLE]: 'the volume is inaccessible',
+  [Health.DATA_LOSS]: 'the volume has lost data',
 };
 
 export interface VolumeOnNode {
@@ -45,7 +45,7 @@ export async function askState(driver: Driver, { id, path, stagingPath }: Volume
   const usage = stats && usageOf(stats);
   if (!capabilities.has(NodeCapability.GET_VOLUME_HEALTH)) {
     const condition = stats && capabilities.has(VOLUME_CONDITION) ? conditionOf(stats) : undefined;
-    return { usage, problem: condition && (condition.abnormal ? condition.message || 'it is unhealthy' : '') };
+    return { usage, problem: condition && (condition.abnormal ? condition.message || 'the volume is unhealthy' : '') };
   }
   const { volumeHealth } = await driver.call(
     Node.method.nodeGetVolumeHealth,
@@ -53,7 +53,7 @@ export async function askState(driver: Driver, { id, path, stagingPath }: Volume
     ANSWER_WITHIN_MS,
   );
   const problems = (volumeHealth?.healthStatuses ?? []).map(
-    ({ status, reason, message }) => message || reason || kinds[status] || 'it is unhealthy',
+    ({ status, reason, message }) => message || reason || kinds[status] || 'the volume is unhealthy',
   );
   return { usage, problem: problems.join('; ') };
 }

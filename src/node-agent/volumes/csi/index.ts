@@ -224,7 +224,9 @@ export class CsiVolumes {
   async #announce(volume: Published): Promise<void> {
     this.#published.expect(volume);
     await new Promise<void>((resolve, reject) => {
-      const problem = new Error(`no master has confirmed yet that this node needs volume "${volume.name}"`);
+      const problem = new Error(
+        `no master has confirmed yet that volume "${volume.name}" is in the node's status.volumesInUse`,
+      );
       const cancel = this.#options.clock.setTimer(NOTICE_TIMEOUT_MS, () => reject(problem));
       this.#reportInUse().then(resolve, reject).finally(cancel);
     });
@@ -328,7 +330,7 @@ export class CsiVolumes {
     const about = await this.#facts.driver(driver);
     if (!about?.spec.volumeLifecycleModes?.includes('Ephemeral'))
       throw new Error(
-        `driver "${driver}" does not support inline volumes: its CSIDriver must list the lifecycle mode Ephemeral`,
+        `driver "${driver}" does not support inline volumes: its CSIDriver must list Ephemeral in spec.volumeLifecycleModes`,
       );
     const { namespace, uid } = pod.metadata;
     const id = createHash('sha256').update(`${uid}/${name}`).digest('hex');

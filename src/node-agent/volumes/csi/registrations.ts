@@ -39,5 +39,5 @@ function problemOf({ type, name, supportedVersions }: PluginInfo): string | unde
   if (type !== 'CSIPlugin') return `this node does not support plugins of type "${type}"`;
   if (name === '') return 'the driver has no name';
   if (supportedVersions.some((version) => /^v?1\./.test(version))) return undefined;
-  return `driver "${name}" supports CSI versions: ${supportedVersions.join(', ') || 'none'}, but this node needs 1.x`;
+  return `this node needs CSI version 1.x, but driver "${name}" supports: ${supportedVersions.join(', ') || 'none'}`;
 }

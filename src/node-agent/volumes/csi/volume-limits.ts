@@ -55,7 +55,7 @@ export class VolumeLimits {
       if (seconds) delayMs = Math.min(seconds * 1000, MAX_PERIOD_MS);
       if (seconds && isDue) await this.#readLimit(driver);
     } catch (error) {
-      logger.warn({ err: error, driver: driver.name }, 'cannot update the volume limit, will retry');
+      logger.warn({ err: error, driver: driver.name }, "cannot update the CSI driver's volume limit, will retry");
     }
     if (!this.#followed.has(driver)) return;
     const cancel = clock.setTimer(delayMs, () => void this.#update(driver, true));

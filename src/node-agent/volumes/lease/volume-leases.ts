@@ -175,7 +175,7 @@ export class VolumeLeases {
   }
 
   get #problem(): string {
-    return "no master has confirmed this node's lease on volumes that can fail over to another node: the pod waits until one does";
+    return "no master has confirmed this node's lease on volumes that can fail over to another node: the pod waits until the lease is confirmed";
   }
 
   get #podsFolder(): string {

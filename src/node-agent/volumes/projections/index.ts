@@ -75,7 +75,7 @@ export class Projections {
           files.set(source, certificateFiles(certificate, certificates.get(this.#stateFile(pod, volume, index))!));
       } catch (error) {
         if (!published || !(error instanceof MissingObjectError)) throw error;
-        const message = `volume "${volume.name}" keeps its files: ${error.message}`;
+        const message = `volume "${volume.name}" keeps its previous files: ${error.message}`;
         node.recordPodEvent(pod.metadata.uid, 'Warning', 'FailedMount', message);
         files.set(source, await publishedFiles(source, published));
       }
@@ -151,7 +151,9 @@ function bundleFiles(node: ProjectionNode, { metadata }: WantedPod, source: Clus
   const anchors = found as TrustAnchors | undefined;
   // Even an optional source must wait for the master's response, because matching bundles may exist.
   if (!anchors)
-    throw new MissingObjectError('no master has sent the ClusterTrustBundles yet: are all masters upgraded?');
+    throw new MissingObjectError(
+      'no master has sent the ClusterTrustBundles yet: if this persists, check that all masters are upgraded',
+    );
   if (anchors.problem) throw new MissingObjectError(anchors.problem);
   if (anchors.bundles > 0 || source.optional) return new Map([[source.path, anchors.pem]]);
   throw new MissingObjectError(

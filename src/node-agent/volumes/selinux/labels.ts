@@ -30,7 +30,7 @@ export function mountLabel(pod: WantedPod, volume: string, fileContext: string):
   if (distinct.length <= 1) return distinct[0] ?? '';
   throw new Error(
     `volume "${volume}" is used with multiple SELinux labels (${distinct.map(describe).join(' and ')}): ` +
-      'give its containers the same seLinuxOptions, or set seLinuxChangePolicy: Recursive',
+      'give the containers that mount it the same seLinuxOptions, or set seLinuxChangePolicy: Recursive',
   );
 }
 
@@ -48,7 +48,7 @@ export function checkSameLabel(volume: string, wanted: string, mounted: string):
   if (wanted === mounted) return;
   throw new Error(
     `conflicting SELinux labels of volume "${volume}": this pod needs ${describe(wanted)}, and another pod has it ` +
-      `mounted with ${describe(mounted)}: give both the same seLinuxOptions and seLinuxChangePolicy`,
+      `mounted with ${describe(mounted)}: give both pods the same seLinuxOptions and seLinuxChangePolicy`,
   );
 }
 

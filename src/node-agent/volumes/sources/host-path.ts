@@ -24,7 +24,8 @@ export function persistentHostPath(onNode: OnNode): PersistentSource {
   return {
     handles: ({ hostPath }) => hostPath !== undefined,
     async show({ name, spec, place, isDevice }) {
-      if (isDevice) throw new Error(`volume "${name}" cannot be used as a device: it has a hostPath, not a local path`);
+      if (isDevice)
+        throw new Error(`volume "${name}" cannot be used as a device: its source is "hostPath"; use "local" instead`);
       if (spec.mountOptions?.length) throw new Error('Mount options are not supported for this volume type');
       await showLink(await prepareHostPath(spec.hostPath!, onNode), place);
     },

@@ -22,9 +22,11 @@ export function hugePageOptions({ spec }: WantedPod, medium: string): string[] {
   const [size, ...more] = new Set(requested.filter((one) => one === (named ?? one)));
   if (size === undefined)
     throw new Error(
-      `medium ${medium}: the pod requests no such huge pages: add a limit ${RESOURCE}SIZE to a container`,
+      `the emptyDir has medium ${medium}, but the pod requests no such huge pages: add a ${RESOURCE}SIZE limit to a container`,
     );
   if (more.length > 0)
-    throw new Error(`medium ${medium}: the pod requests several page sizes: name one with ${SIZED_MEDIUM}SIZE`);
+    throw new Error(
+      `the emptyDir has medium ${medium}, but the pod requests several page sizes: choose one with medium ${SIZED_MEDIUM}SIZE`,
+    );
   return ['mode=0777', `pagesize=${size}`];
 }

@@ -43,7 +43,7 @@ export async function diskOf(
   if (path === undefined)
     throw new Error(
       `iSCSI target "${target.name}" at ${logins[0]?.portal} shows no LUN ${target.lun} to this node: ` +
-        'compare "lun" of the volume with the LUNs of the target, and with what it lets this initiator see',
+        'check that the volume\'s "lun" exists on the target, and that the target lets this node\'s initiator access it',
     );
   return path;
 }

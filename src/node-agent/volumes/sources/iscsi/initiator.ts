@@ -131,17 +131,20 @@ function explain(error: unknown, { target, portal }: Login): Error {
   return new Error(`${what}: ${words || `iscsiadm exited with ${code}`}`);
 }
 
-const noAnswer = 'it does not respond. Check that it is running, and that no firewall blocks this node';
-const noDaemon = 'iscsid is not running on this node. Start it: systemctl enable --now iscsid';
+const noAnswer = 'the target does not respond. Check that it is running, and that no firewall blocks this node';
+const noDaemon = 'iscsid is not running on this node. Start it (with systemd: "systemctl enable --now iscsid")';
 const reasons: ReadonlyMap<number, string> = new Map([
   [4, noAnswer],
   [5, noAnswer],
   [8, noAnswer],
   [11, noAnswer],
-  [12, 'the kernel of this node has no iSCSI (module iscsi_tcp)'],
+  [12, 'the kernel of this node has no iSCSI support: load the module iscsi_tcp'],
   [18, noDaemon],
-  [19, "it refuses the login. Compare the volume's iqn with the target names that the portal serves"],
+  [19, "the target refuses the login. Compare the volume's iqn with the target names that the portal serves"],
   [20, noDaemon],
-  [23, 'this node cannot resolve the name of the portal'],
-  [24, "it refuses this node's name or password: compare the volume's secretRef and initiatorName with its settings"],
+  [23, "this node cannot resolve the portal's host name"],
+  [
+    24,
+    "the target refuses this node's name or password: compare the volume's secretRef and initiatorName with the target's settings",
+  ],
 ]);

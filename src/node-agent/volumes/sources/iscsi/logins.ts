@@ -93,7 +93,7 @@ export class Logins {
 
   async #logIn(login: Login, session: Session | undefined, target: Target): Promise<void> {
     if (session && !session.isUp)
-      throw new Error(`iSCSI target "${login.target}" at ${login.portal} has lost its connection to this node`);
+      throw new Error(`this node has lost its connection to iSCSI target "${login.target}" at ${login.portal}`);
     if (!session) await this.#initiator.logIn(login, target);
     const { id } = session ?? sessionOf(await readSessions(this.#sys), login) ?? {};
     if (id !== undefined) await this.#initiator.rescan(id, login);

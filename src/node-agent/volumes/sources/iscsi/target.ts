@@ -58,7 +58,7 @@ export function portalOf(text: string): string {
 }
 
 function check(field: string, value: string, rule: RegExp): void {
-  if (!rule.test(value)) throw new Error(`iscsi.${field} of the volume cannot be "${value}"`);
+  if (!rule.test(value)) throw new Error(`the volume's iscsi.${field} has the invalid value "${value}"`);
 }
 
 function credentialsIn(secret: Texts): Texts {
@@ -69,7 +69,9 @@ function credentialsIn(secret: Texts): Texts {
     if (!value && !MUTUAL.includes(key))
       throw new Error(`chapAuthSession needs a secret (secretRef) with the key "${key}"`);
     if (value && /\p{Cc}/u.test(value))
-      throw new Error(`"${key}" of the volume's secret has more than one line, or contains a control character`);
+      throw new Error(
+        `the value of "${key}" in the volume's secret has more than one line, or contains a control character`,
+      );
     if (value) found[key] = value;
   }
   return found;
