@@ -91,7 +91,7 @@ test.each(['restarted', 'killed', 'killed with its children', 'killed with its g
 test('a pre hook that times out is killed with all processes of its shell pipeline before the post hook runs', async () => {
   await app.sh('touch /tmp/hang; echo stale >/tmp/seen-by-post');
   const { stdout, stderr } = await cluster.trimast('volume', 'backup', 'create');
-  expect(stdout + stderr).toContain('did not end within 15 s');
+  expect(stdout + stderr).toContain('did not finish within 15 s');
   expect(await app.sh('rm /tmp/hang; cat /tmp/seen-by-post')).toBe('');
 });
 

@@ -94,7 +94,7 @@ test('a move waits for a disruption budget, and canceling it leaves the claim us
 }, 300_000);
 
 test('hooks run before and after the snapshot, and a failure shows in status and metrics until a backup succeeds', async () => {
-  expect(await refusal('backup', 'enable', '--to', place)).toContain('every node must have the same directory');
+  expect(await refusal('backup', 'enable', '--to', place)).toContain('must be mounted on every node');
   mkdirSync(place);
   await backup('enable', '--to', place, '--keep', '2');
   await files.sh('touch /tmp/refuse');
@@ -118,7 +118,7 @@ test('old backups expire, and a backup fails if the destination directory is mis
   const listed = async () => JSON.parse(await backup('list', '-n', 'shop', '-o', 'json')).length;
   await waitFor('the oldest to expire', async () => (await listed()) === 2);
   renameSync(place, `${place}.away`);
-  expect(await refusal('backup', 'create', '-n', 'shop')).toContain('every node must have the same directory');
+  expect(await refusal('backup', 'create', '-n', 'shop')).toContain('must be mounted on every node');
   expect(existsSync(place)).toBe(false);
   renameSync(`${place}.away`, place);
 }, 300_000);

@@ -102,7 +102,7 @@ test('signs with the CA that matches the key when several are trusted', async ()
     expect(new X509Certificate(issued.certificatePem).issuer).toBe('CN=next');
   }
   await expect(loadCa({ certificatePem: old.certificatePem, keyPem: next.keyPem })).rejects.toThrow(
-    /belongs to the key/,
+    /matches the private key/,
   );
 });
 

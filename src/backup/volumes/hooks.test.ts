@@ -31,5 +31,5 @@ test.each<EnvVar>([
 test('withoutHookOutput keeps which hook failed, and drops what it printed', () => {
   const hook = 'on node "a": pre hook in pod "db-0", container "db"';
   expect(withoutHookOutput(`${hook}: exit status 2: + mysqldump -pcanary`)).toBe(`${hook} failed`);
-  expect(withoutHookOutput(`${hook} did not end within 5 s`)).toBe(`${hook} did not end within 5 s`);
+  expect(withoutHookOutput(`${hook} did not finish within 5 s`)).toBe(`${hook} did not finish within 5 s`);
 });

@@ -41,7 +41,7 @@ function fakeNode() {
 
 test('a hook that times out is killed with all its processes before the post hook starts', async () => {
   const { node, start, backUp } = fakeNode();
-  await expect(backUp(start(), 'db', 'hang', 50)).rejects.toThrow('did not end within');
+  await expect(backUp(start(), 'db', 'hang', 50)).rejects.toThrow('did not finish within');
   expect(node.events).toEqual(['hang', 'killed', 'post']);
 });
 

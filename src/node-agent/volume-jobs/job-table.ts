@@ -55,11 +55,7 @@ export class JobTable {
   #start(id: string, run: (control: JobControl) => Promise<object>): Entry {
     if (this.#jobs.size >= maxJobs) {
       const oldest = [...this.#jobs].find(([, { answer }]) => answer.state !== 'running');
-      if (!oldest)
-        throw new ApiError(
-          'TooManyRequests',
-          `this node already has the maximum of ${maxJobs} running or queued volume jobs`,
-        );
+      if (!oldest) throw new ApiError('TooManyRequests', `this node is at its limit of ${maxJobs} volume jobs`);
       this.#jobs.delete(oldest[0]);
     }
     const abort = new AbortController();
@@ -75,11 +71,7 @@ export class JobTable {
       .then((answer) => {
         entry.answer = answer;
       });
-    const entry: Entry = {
-      abort,
-      ended,
-      answer: { state: 'running', progress: 'waiting for other volume jobs on the node' },
-    };
+    const entry: Entry = { abort, ended, answer: { state: 'running', progress: 'waiting for other jobs of the node' } };
     this.#jobs.set(id, entry);
     return entry;
   }

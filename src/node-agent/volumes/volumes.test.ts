@@ -83,7 +83,7 @@ describe('volumePayload', () => {
 
   it.each(['../x', '/x', 'a/../../x', '..data'])('refuses the path %s', (path) => {
     expect(() => payload({ configMap: { name: 'config', items: [{ key: 'a', path }] } })).toThrow(
-      'not a path within a volume',
+      'not a valid path in a volume',
     );
   });
 });
@@ -135,7 +135,7 @@ describe('openInside', () => {
     expect(await opened('inside/new', true)).toBe(join(folder, 'real/new'));
     await expect(opened('out/passwd')).rejects.toThrow('leads out of the volume');
     await expect(opened('out', true)).rejects.toThrow('leads out of the volume');
-    await expect(opened('../x', true)).rejects.toThrow('without ".."');
+    await expect(opened('../x', true)).rejects.toThrow('must not contain ".."');
   });
 
   it('never escapes the volume while a pod keeps swapping a directory for a symlink', async () => {
@@ -163,7 +163,7 @@ describe('openInside', () => {
     await mkdir(join(folder, 'sub'));
     expect(await readInside(folder, 'vars')).toBe("A='1'");
     expect(await readInside(folder, 'nothing')).toBeUndefined();
-    await expect(readInside(folder, 'sub')).rejects.toThrow('not a file');
+    await expect(readInside(folder, 'sub')).rejects.toThrow('not a regular file');
   });
 });
 

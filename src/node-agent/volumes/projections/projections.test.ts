@@ -56,7 +56,7 @@ test('the file of a deleted ClusterTrustBundle is kept, and the token in the sam
   anchors = { bundles: 0, pem: '' };
   await prepare(trusting(false), 'second');
   expect([await read('ca'), await read('token')]).toEqual(['roots', 'second']);
-  expect(events).toEqual(['volume "v" keeps its files: clustertrustbundle "roots" not found']);
+  expect(events).toEqual(['volume "v" keeps its previous files: clustertrustbundle "roots" not found']);
 });
 
 test('the token is still renewed in a volume that an older agent wrote without the bundle', async () => {

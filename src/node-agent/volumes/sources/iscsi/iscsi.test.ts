@@ -176,9 +176,9 @@ it('authenticates with the CHAP credentials in the Secret', async () => {
 
 it.each([
   ['ENOENT', 'this node has no iscsiadm: install open-iscsi'],
-  [4, `at ${portal}: it does not respond`],
-  [20, 'iscsid is not running on this node. Start it: systemctl'],
-  [24, "it refuses this node's name or password"],
+  [4, `at ${portal}: the target does not respond`],
+  [20, 'iscsid is not running on this node. Start it (with systemd'],
+  [24, "the target refuses this node's name or password"],
 ])('explains exit code %s without revealing the password', async (code, message) => {
   machine.refusals.set(portal, code as number);
   const error: Error = await show('uid-1', { chapAuthSession: true, secretRef: { name: 'chap' } }).then(
@@ -199,7 +199,7 @@ it.each<Partial<ISCSIPersistentVolumeSource>>([
   { iscsiInterface: '../x' },
   { initiatorName: 'iqn.2026-01.com.example:a\nnode.startup = automatic' },
 ])("refuses names that could escape open-iscsi's directories: %j", async (more) => {
-  await expect(show('uid-1', more)).rejects.toThrow('of the volume cannot be');
+  await expect(show('uid-1', more)).rejects.toThrow('has the invalid value');
   expect(machine.asked).toEqual([]);
 });
 
