@@ -48,7 +48,7 @@ export type ProposalErrorCode =
   | 'overloaded'
   /** No leader accepted the proposal before the deadline. It will never be committed. */
   | 'no-leader'
-  /** The proposal may or may not be committed. Read before retrying. */
+  /** `unknown`: the proposal may or may not be committed. Read before retrying. */
   | 'unknown'
   | 'stopped';
 
@@ -103,7 +103,7 @@ export interface RaftStatus extends Leadership {
 
 /** A member's measurements of its disk and links, refreshed every quarter of a second. */
 export interface RaftHealth {
-  /** Why this member cannot serve writes although it knows a leader. */
+  /** The peers that were recently refused because they use a member's ID with the wrong address or disk. */
   readonly problem?: string | undefined;
   /** Slow disks and bad links, in sentences for operators. */
   readonly warnings: readonly string[];
@@ -111,7 +111,7 @@ export interface RaftHealth {
   readonly diskMs: number;
 }
 
-/** A caller that uses a member's ID, but has the wrong address or disk. */
+/** A connecting peer that uses a member's ID, but has the wrong address or disk. */
 export interface Stranger {
   readonly id: number;
   readonly name: string;
@@ -148,7 +148,7 @@ export interface RaftMember extends Peer {
   readonly promote?: boolean;
 }
 
-/** A removed member, whose certificate could otherwise still be used to claim any member ID. */
+/** A removed member. Unless it is refused, its certificate can still be used to claim any member ID. */
 export interface RemovedPeer {
   /** The common name in its certificate. */
   readonly commonName: string;
@@ -175,7 +175,8 @@ export interface RaftNode<Result> extends Proposer<Result> {
   changeMembership(change: MembershipChange, options?: CallOptions): Promise<readonly RaftMember[]>;
   /**
    * Replaces the entries up to the applied `index` with a snapshot, and erases their bytes from this member's files. It
-   * first waits for the active followers that still need them. Resolves at once if they are already erased.
+   * first waits for the active followers that still need those entries. Resolves at once if the entries are already
+   * erased.
    *
    * @throws ProposalError `stopped`
    */
@@ -202,7 +203,7 @@ export interface RaftNodeOptions {
   readonly dataDir: string;
   /**
    * A random ID of the data directory, regenerated whenever the data is lost. A member that was added with a disk ID is
-   * refused with any other. Default none, as in older versions.
+   * refused if it presents a different one. By default there is no disk ID, as in older versions.
    */
   readonly disk?: string;
   readonly listen: { readonly host: string; readonly port: number };
@@ -232,11 +233,11 @@ export interface RaftNodeOptions {
    * quarter while entries for that peer are queued.
    */
   readonly snapshotBytesPerSecond?: number;
-  /** The pause between two scrubs of the log and the snapshot; default 10 minutes. */
+  /** The pause between two scrubs (checks for damage) of the log and the snapshot; default 10 minutes. */
   readonly scrubPauseMs?: number;
   /**
-   * Returns the size of the application's heap in bytes. A leader with a large heap may pause for longer before it
-   * transfers leadership.
+   * Returns the size of the application's heap in bytes. The larger the heap, the longer the application may stall
+   * before the leader transfers leadership.
    */
   readonly heapBytes?: () => number;
   /**

@@ -10,7 +10,7 @@ import type { Repository } from './repository.ts';
 export interface RegistryUser {
   readonly name: string;
   readonly groups: readonly string[];
-  /** When the user's credential expires. Tokens issued for it expire no later. */
+  /** When the user's credential expires. Tokens issued to the user expire no later. */
   readonly endsMs?: number;
 }
 
@@ -25,7 +25,7 @@ export interface RegistryAccess<User extends RegistryUser = RegistryUser> {
    */
   identify(request: IncomingMessage): Promise<User | undefined>;
   may(user: User, verb: RegistryVerb, namespace: string, repository?: string): Promise<boolean>;
-  /** Checked on the first push into a namespace that does not exist. */
+  /** Whether the user may create the namespace. Checked on a push into a namespace that does not exist. */
   mayCreateNamespace(user: User, namespace: string): Promise<boolean>;
   /** Returns a token for the user that every master accepts. */
   issueToken(user: User, lifeSeconds: number): string;

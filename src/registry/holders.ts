@@ -1,6 +1,6 @@
 /**
- * Decides which pods protect an image from deletion. Naming the image is not enough, because any team can name another
- * team's image.
+ * Decides which pods protect an image from deletion. Naming the image is not enough, because a pod in any namespace can
+ * name another namespace's image.
  */
 import type { RegistryActor } from './access.ts';
 import type { Catalog } from './catalog/catalog.ts';
@@ -8,8 +8,8 @@ import { pulledDigests, type Use } from './pods-using.ts';
 import type { Repository } from './repository.ts';
 
 /**
- * Describes the first pod or workload that has pulled the image or may pull it. Its name is hidden if the actor may not
- * see it.
+ * Describes the first pod or workload that is in the image's namespace, has pulled the image, or may pull it. One in
+ * another namespace is named only if the actor may see it.
  */
 export async function firstHolder(
   uses: readonly Use[],

@@ -129,8 +129,8 @@ export class Holdings {
   }
 
   /**
-   * Mounts a blob from the namespace `from`, or from any visible namespace if that is undefined. Returns false if the
-   * blob must be pushed.
+   * Mounts a blob from the namespace `from`, or, without `from`, from any namespace that `maySee` allows. Returns false
+   * if the blob must be pushed.
    */
   async mount(
     { namespace, name }: Repository,

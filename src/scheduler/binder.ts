@@ -7,7 +7,7 @@ import type { Framework } from './framework/framework.ts';
 import type { Placement } from './framework/plugin.ts';
 import type { NodeInfo } from './types.ts';
 
-/** The maximum number of bindings in flight. Beyond it, scheduling waits. */
+/** The maximum number of bindings in flight. At this limit, scheduling waits. */
 const maxInFlight = 5_000;
 
 /** Receives the outcome of each binding. After a failure, the handler must release the pod's assumed placement. */

@@ -125,7 +125,8 @@ test.each(paces)('$name: no node is overcommitted, and no pod that fits preempts
         }
         drain(atOnce);
       }
-      // Stay below the interval at which all pods are retried anyway. Each iteration may unblock another pod.
+      // Advance the clock in steps that stay below the interval at which all pods are retried anyway. Each iteration
+      // may unblock another pod.
       for (let turn = 0; turn < 10; turn++) {
         clock.advance(longestBackoffMs);
         drain();

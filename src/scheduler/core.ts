@@ -266,8 +266,8 @@ export class SchedulingCore {
   }
 
   /**
-   * Returns the next batch of nodes to send to the extenders. Returns undefined if no extender applies, some nodes have
-   * passed, or no candidates remain.
+   * Returns the next batch of nodes to send to the extenders. Returns undefined if no extender applies, if some nodes
+   * have already passed the extenders, or if no candidates remain.
    */
   #questionAbout(about: PodInfo, pod = about): Question | undefined {
     if (!this.#extenders?.judgesNodesFor(about.shape)) return undefined;

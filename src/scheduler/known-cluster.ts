@@ -30,7 +30,7 @@ export interface KnownClusterOptions {
   readonly profiles?: MakeProfiles | undefined;
 }
 
-/** The active scheduler, which decides on this state. */
+/** The client and callbacks of the active scheduler, which places pods using this cluster state. */
 export interface Decides {
   readonly client: Pick<ApiClient, 'bind' | 'get' | 'create' | 'update' | 'patch' | 'delete'>;
   /** Called when there may be something to decide. */

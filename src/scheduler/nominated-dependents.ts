@@ -1,7 +1,7 @@
 /**
- * Tracks nominated pods whose node was chosen assuming that identical nominated pods are placed. Until those are, a
- * spread or affinity rule may refuse the node. That is no reason to preempt more: these pods wait, and are retried when
- * one of the other nominations ends.
+ * Tracks nominated pods whose node was chosen on the assumption that other, identical nominated pods are already
+ * placed. Until then, a spread or affinity rule may refuse the node. Preempting more would not help, so these pods
+ * wait, and are retried when one of the other nominations ends.
  */
 import type { PodInfo, PodShape } from './types.ts';
 

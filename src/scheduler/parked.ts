@@ -48,7 +48,7 @@ export class Parked<W extends { readonly pod: PodInfo }> {
     return this.#groupOf.get(key)?.pods.get(key);
   }
 
-  /** Returns the verdict on an identical pod, if no event since may have changed it. */
+  /** Returns the verdict on an identical pod, unless an event since then may have changed it. */
   known(pod: PodInfo): Hopeless | undefined {
     const group = this.#groups.get(pod.shape.id);
     return group?.isShared ? group : undefined;

@@ -60,7 +60,10 @@ export interface BlobFolderOptions {
 export interface StoredBlob {
   readonly digest: Digest;
   readonly sizeBytes: number;
-  /** In a listing, whether the cluster had a record of the blob in the requesting master's epoch. */
+  /**
+   * Set only in a listing: whether the cluster had a record of the blob in the requesting master's epoch (see
+   * `epoch-files.ts`).
+   */
   readonly isKnown?: boolean;
 }
 

@@ -107,7 +107,7 @@ function knownName(digest: Digest): string {
   return `${digest.replace(':', '.')}${knownSuffix}`;
 }
 
-/** The names that end with `suffix`, without it. */
+/** Returns the directory's file names that end with `suffix`, with the suffix removed. */
 async function namesIn(folder: string, suffix = ''): Promise<string[]> {
   const names = await readdir(folder).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return [];

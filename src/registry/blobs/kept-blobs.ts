@@ -196,7 +196,10 @@ export class KeptBlobs {
     })();
   }
 
-  /** Returns the ready nodes with the most free space, excluding those in `without`. */
+  /**
+   * Returns up to `count` ready nodes with space for the blob, most free space first, excluding those in `without`. In
+   * a large cluster, only a random sample of nodes is considered.
+   */
   async choose(sizeBytes: number, count: number, without: readonly string[] = []): Promise<NodeAddress[]> {
     const ready = (await this.#options.nodes()).filter(({ name }) => !without.includes(name));
     const asked = ready.length > maxAsked ? this.#some(ready) : ready;

@@ -46,7 +46,10 @@ export interface NodeStore {
   remove(node: NodeAddress, digest: Digest): Promise<boolean>;
 }
 
-/** Methods throw like those of {@link NodeStore}, and UNSUPPORTED if the agent is of an earlier version. */
+/**
+ * The operations on a node's epoch files, and the verification of a blob. Methods throw like those of
+ * {@link NodeStore}, and UNSUPPORTED if the agent is too old to support them.
+ */
 export interface NodeRecords {
   /** Resolves if the node's copy is intact. */
   verify(node: NodeAddress, digest: Digest): Promise<void>;

@@ -30,7 +30,7 @@ export class Arrival {
   readonly #abort = new AbortController();
   readonly #begun = Promise.withResolvers<GrowingFile | undefined>();
   #file: GrowingFile | undefined;
-  /** Resolves when the download ends, to whether it is complete. */
+  /** Resolves when the download ends: true if it is complete and matches its digest. */
   readonly ended: Promise<boolean>;
 
   constructor(options: ArrivalOptions) {
@@ -38,7 +38,10 @@ export class Arrival {
     this.ended = this.#run();
   }
 
-  /** Resolves once the registry has responded, or to undefined if every attempt to start the download failed. */
+  /**
+   * Resolves to the blob once the registry has responded, or to undefined if every attempt to start the download
+   * failed.
+   */
   async blob(): Promise<Omit<Blob, 'close'> | undefined> {
     const file = await this.#begun.promise;
     return file && { sizeBytes: file.sizeBytes, read: (start, end, memory) => file.read(start, end, memory) };

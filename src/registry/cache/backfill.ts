@@ -61,7 +61,7 @@ export function blobsIn(manifest: Buffer): Descriptor[] {
   return [...(config ? [config] : []), ...layers].filter(({ urls }) => !urls?.length);
 }
 
-/** The digests in a valid index that nodes of these architectures may run. */
+/** Returns the digests of the manifests in a valid index that Linux nodes of these architectures can run. */
 export function platformsIn(index: Buffer, architectures: ReadonlySet<string | undefined>): string[] {
   const { manifests = [] } = JSON.parse(index.toString()) as Parts;
   return manifests

@@ -15,9 +15,9 @@ export interface Eviction {
 }
 
 /**
- * Evicts the least recently used image first, and an index together with its platforms. `inUse` holds the pods' images,
- * as names with a tag or digest and as bare digests. Images of a registry that is no longer cached are evicted as soon
- * as no pod uses them.
+ * Evicts the least recently used image first, and an index together with its platform manifests. Images in `inUse` are
+ * never evicted; it holds the pods' images, as names with a tag or digest and as bare digests. Images of a registry
+ * that is no longer cached are evicted as soon as no pod uses them.
  */
 export function planEviction(
   { images, tags, blobs }: CachedObjects,

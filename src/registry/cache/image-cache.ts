@@ -55,7 +55,7 @@ export interface ImageCacheOptions {
 /** The manifest to which an image reference resolves. */
 export interface CachedAnswer {
   readonly digest: Digest;
-  /** Set if the registry is unavailable and the digest is its earlier response from `atMs`. */
+  /** Set if the registry is unavailable, so that the digest is the one that it reported earlier, at `atMs`. */
   readonly earlier?: { readonly atMs: number; readonly reason: string };
 }
 
@@ -295,8 +295,10 @@ export class ImageCache {
   }
 
   /**
-   * @throws OriginError if the Secret cannot be read or has no login, because an anonymous request would use up the
-   * shared rate limit
+   * Returns the registry's credentials from the Secret. There is no fallback to anonymous requests, which would use up
+   * the shared rate limit.
+   *
+   * @throws OriginError if the Secret cannot be read or has no credentials for the registry
    */
   async #login(registry: string, name: string): Promise<DockerLogin> {
     const { client } = this.#options;

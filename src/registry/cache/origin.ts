@@ -37,7 +37,10 @@ const manifestTypes = [
   '*/*',
 ].join(', ');
 
-/** `limited` and `away` are transient failures, during which the cache serves the registry's earlier responses. */
+/**
+ * A failed request to an upstream registry. `limited` (rate limited) and `away` (unavailable) are transient failures,
+ * during which the cache serves the registry's earlier responses.
+ */
 export class OriginError extends Error {
   override readonly name = 'OriginError';
   readonly kind: 'refused' | 'limited' | 'away';
@@ -88,8 +91,8 @@ export class Origins {
   }
 
   /**
-   * Returns a successful response. With an offset, that is the rest (206), or the whole blob if the server ignores
-   * ranges.
+   * Returns a successful response. With an offset, its body is the rest of the blob (206), or the whole blob if the
+   * server ignores ranges.
    *
    * @throws OriginError
    */

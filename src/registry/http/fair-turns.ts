@@ -1,6 +1,6 @@
 /**
- * Limits concurrent requests and shares the slots fairly among users. A user gets a slot only while holding fewer than
- * are free: one user holds at most half, the next half of the rest, and so on. The queue is bounded too.
+ * Limits concurrent requests and shares the slots fairly among users. A user gets a slot only while they hold fewer
+ * slots than are free: one user holds at most half, the next half of the rest, and so on. The queue is bounded too.
  */
 import type { RegistryUser } from '../access.ts';
 import { RegistryError } from '../registry-error.ts';
@@ -104,7 +104,10 @@ export class FairTurns {
   }
 }
 
-/** A team can create any number of service accounts, so those of a namespace count as one user. */
+/**
+ * Returns the key under which a user's requests are counted. The service accounts of a namespace count as one user,
+ * because any number of them can be created.
+ */
 function shareOf({ name }: RegistryUser): string {
   const namespace = /^system:serviceaccount:([^:]+):/.exec(name)?.[1];
   return namespace === undefined ? `user "${name}"` : `namespace "${namespace}"`;

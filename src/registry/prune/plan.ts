@@ -31,7 +31,9 @@ export function planPrune(
     .map((image) => ({ image, keptBecause: kept.get(image.spec.digest) }));
 }
 
-/** Extends `roots` to the platforms of their indexes and to their referrers, which inherit the root's value. */
+/**
+ * Extends `roots` to the platform manifests of their indexes and to their referrers, which inherit the root's value.
+ */
 export function reachedFrom(images: readonly Image[], roots: ReadonlyMap<Digest, string>): Map<Digest, string> {
   const parts = new Map(images.map(({ spec }) => [spec.digest, spec.manifests ?? []]));
   const referrers = Map.groupBy(images, ({ spec }) => spec.subject);

@@ -1,4 +1,7 @@
-/** Lists all pods and the pod templates of workloads. A workload may pin an image by digest while it has no pod. */
+/**
+ * Lists all pods and the pod templates of workloads, except completed Jobs. A workload may pin an image by digest while
+ * it has no pod.
+ */
 import type { Pod, PodTemplateSpec } from '../../api/generated/types/core-v1.ts';
 import { resources, type TypedObject } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';

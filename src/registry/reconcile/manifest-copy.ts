@@ -68,7 +68,10 @@ export function nameOf({ namespace, spec, tags, blobs }: ManifestCopy): string {
     .digest('hex');
 }
 
-/** Returns the copies that each node should have, by node and name. An index is placed wherever its platforms are. */
+/**
+ * Returns the copies that each node should have, by node and name. An index is placed wherever its platform manifests
+ * are.
+ */
 export function placeCopies(state: RegistryState): Map<string, Map<string, ManifestCopy>> {
   const copies = copiesOf(state);
   const holders = new Map(

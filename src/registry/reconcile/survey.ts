@@ -32,7 +32,8 @@ export interface SurveyOptions {
 }
 
 /**
- * Reads the disks before the records, so every listed file has a record by then or was pinned within the last minute.
+ * Reads the disks before the records, so that a file from a push in progress either has its record by then or is still
+ * pinned.
  */
 export async function takeSurvey({ catalog, store, nodes }: SurveyOptions): Promise<Survey> {
   const turns = new Semaphore(nodesAtOnce);

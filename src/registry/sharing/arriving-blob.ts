@@ -14,8 +14,8 @@ const pollMs = 250;
 const stillLimitMs = 30_000;
 
 /**
- * `store` is containerd's content store. Returns undefined if the blob is not being downloaded. The caller must close
- * it.
+ * Opens the blob's download in containerd's content store `store`. Returns undefined if the blob is not being
+ * downloaded or its size is unknown. The caller must close the result.
  */
 export async function openArriving(store: string, digest: string): Promise<Blob | undefined> {
   const ingests = join(store, 'ingest');
@@ -49,7 +49,7 @@ interface Ingest {
 }
 
 /**
- * Returns undefined for another blob, or if containerd does not know the size and records 0.
+ * Returns undefined if the ingest is for another blob, or if containerd does not know the size and records 0.
  *
  * @throws Error if the ingest has just ended
  */

@@ -24,7 +24,7 @@ export interface CachedImage {
 
 export interface CacheAnswer {
   readonly digest: string;
-  /** Set if the image's registry is unavailable and the digest is its earlier response. */
+  /** Set if the image's registry is unavailable, so that the digest is the one that it reported earlier, at `atMs`. */
   readonly earlier?: { readonly atMs: number; readonly reason: string };
 }
 

@@ -1,6 +1,6 @@
 /**
- * Streams one blob from other nodes. If a source fails, the next one resumes at the same offset. The reader must verify
- * the digest, as containerd does before it stores anything.
+ * Streams one blob from other nodes or the cluster's image cache. If a source fails, the next one resumes at the same
+ * offset. The reader must verify the digest, as containerd does before it stores anything.
  */
 import type { Logger } from '../../lib/logger.ts';
 import type { Blob } from './blob.ts';

@@ -20,7 +20,7 @@ export class StandIns {
     }
   }
 
-  /** Whether any pull currently relies on these digests. */
+  /** Whether any pull that is in progress relies on one of these stand-in digests. */
   get isNeeded(): boolean {
     return this.#digests.size > 0;
   }

@@ -15,7 +15,10 @@ export interface AuditPlan {
   readonly found: { readonly blob: ImageBlob; readonly node: NodeAddress }[];
   /** Copies that are in the record and not on the disk. */
   readonly missing: { readonly blob: ImageBlob; readonly node: NodeAddress }[];
-  /** For a surplus copy, `others` lists the nodes that keep the blob. It is absent if the blob itself was deleted. */
+  /**
+   * The blob files to remove. For a surplus copy, `others` lists the nodes that keep the blob. `others` is absent if
+   * the blob itself was deleted.
+   */
   readonly remove: { readonly digest: Digest; readonly node: NodeAddress; readonly others?: readonly NodeAddress[] }[];
   /** Manifest copies from other epochs that can be removed, because their image exists in the cluster. */
   readonly outdated: { readonly id: string; readonly node: NodeAddress }[];

@@ -99,7 +99,8 @@ export class Upkeep {
     void this.#follow(registryResources.images, look);
     void this.#follow(registryResources.tags, look);
     void this.#follow(registryResources.blobs, (_, isGone) => {
-      // Records are also deleted with their namespace, and only an audit then removes the files.
+      // Schedule an audit when a record is deleted. Records are also deleted with their namespace, and only an audit
+      // then removes the files.
       this.#isAuditDue ||= isGone;
       look();
     });

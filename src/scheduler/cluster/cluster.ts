@@ -127,7 +127,9 @@ export class Cluster {
 
   readonly namespaceLabels = (namespace: string): Labels | undefined => this.#namespaces.get(namespace);
 
-  /** Returns a matcher for the pods selected by all of this pod's Services, or undefined if it has none. */
+  /**
+   * Returns a matcher for the pods selected by all of this pod's Services, or undefined if no Service selects this pod.
+   */
   alikeByServices(pod: PodShape): PodMatcher | undefined {
     return this.#services.alike(pod);
   }
@@ -259,7 +261,7 @@ export class Cluster {
     this.#services.set(namespace, name);
   }
 
-  /** Replaces a pod with a version that affects no counts. */
+  /** Replaces a pod with a newer version of the same shape on the same node, which changes no counts. */
   #replace(known: PodInfo, pod: PodInfo): void {
     const entry = this.#nodes.entry(pod.nodeName);
     this.#placed.set(pod.key, pod);

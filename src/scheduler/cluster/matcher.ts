@@ -21,7 +21,7 @@ export interface PodMatcher {
 
 export interface PodSelection {
   readonly namespaces: readonly string[];
-  /** Selects further namespaces by label, in addition to `namespaces`. */
+  /** Selects further namespaces by label, in addition to `namespaces`. An empty selector selects all namespaces. */
   readonly namespaceSelector?: LabelRequirements | undefined;
   /** The requirements on pod labels. Undefined selects no pods. */
   readonly labels: LabelRequirements | undefined;

@@ -35,8 +35,8 @@ export class NodeEntry implements NodeInfo {
   }
 
   /**
-   * Updates the node. Returns `kind` if it is new or its labels, taints, cordon or features changed, and otherwise
-   * `size` if its allocatable resources changed.
+   * Updates the node. Returns `kind` if it is new or its labels, taints, `unschedulable` or declared features changed,
+   * otherwise `size` if its allocatable resources changed, and otherwise `none`.
    */
   setFacts(facts: NodeFacts): 'none' | 'size' | 'kind' {
     const { labels, taints, unschedulable, declaredFeatures, allocatable, maxPods, images } = facts;
@@ -71,7 +71,7 @@ export class NodeEntry implements NodeInfo {
     return this.#leastPriority;
   }
 
-  /** Replaces a pod with a version that does not affect the sums. */
+  /** Replaces a pod with a newer version of the same shape, which leaves the sums unchanged. */
   replace(known: PodInfo, pod: PodInfo): void {
     this.pods.set(pod.key, pod);
     if (this.podsWithPorts.delete(known)) this.podsWithPorts.add(pod);

@@ -1,6 +1,6 @@
 /**
- * The nodes by name and by slot. Data derived from their labels, taints and number is computed lazily, and dropped when
- * one of those changes.
+ * The nodes by name and by slot. Data derived from the set of nodes and their labels and taints is computed lazily, and
+ * dropped when one of those changes.
  */
 import type { NodeFacts } from '../types.ts';
 import { NodeEntry } from './node-entry.ts';

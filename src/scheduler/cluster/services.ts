@@ -20,7 +20,9 @@ export class Services {
     this.#found = new WeakMap();
   }
 
-  /** Returns a matcher for the pods selected by all of this pod's Services, or undefined if it has none. */
+  /**
+   * Returns a matcher for the pods selected by all of this pod's Services, or undefined if no Service selects this pod.
+   */
   alike(pod: PodShape): PodMatcher | undefined {
     let found = this.#found.get(pod);
     if (!found) {

@@ -9,7 +9,7 @@ export interface NodeRule {
   includes(node: NodeInfo): boolean;
 }
 
-/** An immutable partition of the nodes into domains. A new one is built when nodes change. */
+/** An immutable partition of the nodes into domains. A new partition is built when nodes change. */
 export class Topology {
   /** The domain of each node, by slot. */
   readonly #domainOf: Int32Array;

@@ -235,8 +235,8 @@ export class Decider {
 }
 
 /**
- * Returns the index of the highest score, and the first one in a tie. Rotating among ties could synchronize with
- * workloads whose pods arrive alternately.
+ * Returns the index of the highest score. Ties go to the first node. With round-robin, two workloads whose pods arrive
+ * in turn could each keep landing on the same nodes.
  */
 function indexOfBest(totals: Float64Array): number {
   let best = 0;

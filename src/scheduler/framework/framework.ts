@@ -74,7 +74,10 @@ export class Framework {
     return plugin;
   }
 
-  /** Runs PreFilter. `among` limits it to the `concerned` plugins of an earlier call, when the others cannot apply. */
+  /**
+   * Runs PreFilter. `among` limits it to the `concerned` plugins of an earlier call, for callers that know that the
+   * other plugins would skip the pod again.
+   */
   prepare(pod: PodInfo, cluster: ClusterView, among = this.#prepared): Prepared {
     const concerned: Plugin[] = [];
     const plugins: With<'filter'>[] = [];

@@ -10,7 +10,7 @@ import { type ClusterEvent, looksAtOneNode } from './plugin.ts';
 
 /** The maximum number of cached results. It is limited because each result lists all nodes. */
 const maxRemembered = 500;
-/** Beyond this many freed nodes the cache is cleared, because a full scan is then no slower. */
+/** Beyond this many freed nodes the cache is cleared, because checking them all would be no faster than a full scan. */
 const maxFreed = 5_000;
 
 interface Local {

@@ -53,8 +53,8 @@ export class Nominations {
   }
 
   /**
-   * Returns the nominated pods that take precedence over `pod` on that node. Identical pods go in nomination order, or
-   * each could block the other.
+   * Returns the nominated pods that take precedence over `pod` on that node. Identical pods take precedence in
+   * nomination order; otherwise they could block each other.
    */
   ahead(pod: PodInfo, nodeName: string): readonly PodInfo[] {
     const pods = this.#byNode.get(nodeName);

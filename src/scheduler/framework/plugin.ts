@@ -136,7 +136,7 @@ export interface Plugin<State = unknown, ScoreState = unknown> {
 
   /** The event types that may lift this plugin's refusals. Default: all. */
   readonly curedBy?: readonly ClusterEvent['type'][];
-  /** Whether one of those events may lift the refusal of this pod. Default: true. */
+  /** Whether this event, of a type in `curedBy`, may lift the refusal of this pod. Default: true. */
   mayCure?(event: ClusterEvent, pod: PodInfo): boolean;
 }
 
