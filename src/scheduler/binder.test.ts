@@ -88,7 +88,7 @@ test('a pod that waits for Permit does not block other pods', async () => {
   expect(log).toContain('late bound');
 });
 
-test('pods that need no PreBind work are bound in one batch', async () => {
+test('pods that need no PreBind work are bound in one batch, without waiting for a pod that does', async () => {
   const plugin = definePlugin({
     name: 'Volumes',
     preBindPreFlight: ({ pod }) => pod.name === 'stateful',

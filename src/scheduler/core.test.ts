@@ -115,7 +115,7 @@ test('identical pending pods are retried one by one, only while they fit', () =>
   expect(core.next()).toMatchObject({ nodeName: 'b' });
 });
 
-test('a released reservation goes to a pending pod', () => {
+test('when a placement that could not be bound is released, another pending pod gets the capacity', () => {
   const { core, clock } = setUp({ a: '1' });
   core.setWaiting(pod('first', '1'));
   core.setWaiting(pod('second', '1'));

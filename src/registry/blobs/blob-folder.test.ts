@@ -137,7 +137,7 @@ describe('BlobFolder', () => {
     await expect(folder.offset(id)).rejects.toMatchObject({ code: 'BLOB_UPLOAD_UNKNOWN' });
   });
 
-  it('refuses uploads beyond maxBytes', async () => {
+  it('refuses a new upload once the stored blobs reach maxBytes', async () => {
     await store(Buffer.alloc(100));
     folder = await open(100);
     await expect(folder.begin(id)).rejects.toMatchObject({ status: 507 });

@@ -10,7 +10,7 @@ import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { NodeClient } from './node-client.ts';
 import { KeepsNoImagesError } from './node-store.ts';
 
-it('only a plain 404 means that a node keeps no images', async () => {
+it('throws KeepsNoImagesError for a 404 with an empty body, but not for 401, 403 or 500', async () => {
   const pki = new PkiDirectory(mkdtempSync(join(tmpdir(), 'node-client-')));
   await pki.init('test');
   await pki.ensure('n1', agentCertificate('n1', ['127.0.0.1']));

@@ -49,7 +49,7 @@ async function all(blob: Blob | undefined): Promise<Buffer> {
   return Buffer.concat(pieces);
 }
 
-it('downloads once for all readers, resumes after a break, and leaves no file', async () => {
+it('shares one download between two readers, resumes it after a broken connection, and leaves no file', async () => {
   give = async function* (offset) {
     for await (const piece of whole(offset)) {
       yield piece;
@@ -62,7 +62,7 @@ it('downloads once for all readers, resumes after a break, and leaves no file', 
   expect(readdirSync(folder)).toEqual([]);
 });
 
-it('never delivers a complete blob with a wrong digest, and can retry it', async () => {
+it('fails the read of a blob whose data does not match its digest, and downloads it again on the next request', async () => {
   give = async function* (offset) {
     for await (const piece of whole(offset)) yield Buffer.from(piece.map((byte) => byte ^ 1));
   };

@@ -88,7 +88,7 @@ test('counts reflect nested what-if changes, and are restored afterwards', () =>
   expect([...seen, onA()]).toEqual([2, 0, 1]);
 });
 
-test('a nominated pod counts once, and only for other identical pods', () => {
+test('a nominated pod is counted once, and only while another identical pod is being scheduled', () => {
   const world = new TestCluster({ a: {} });
   const { cluster } = world;
   const node = cluster.node('a')!;

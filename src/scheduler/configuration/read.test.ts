@@ -12,7 +12,7 @@ function read(configuration: object): { make: ReturnType<typeof readConfiguratio
   return { make, unknown };
 }
 
-test('each profile has its own name, weights and arguments', () => {
+test('each profile has its own name, percentageOfNodesToScore and scoring strategy', () => {
   const packed = { name: 'NodeResourcesFit', args: { scoringStrategy: { type: 'MostAllocated' } } };
   const { make, unknown } = read({
     percentageOfNodesToScore: 30,
@@ -60,7 +60,7 @@ test('a plugin can be disabled entirely, or at one extension point', () => {
   expect(decide({ filter: { ...off('*'), enabled: [{ name: 'NodeResourcesFit' }] } })).toContain('Insufficient cpu');
 });
 
-test('errors name the file, the field and the expected value', () => {
+test('an invalid configuration is rejected with an error that names the problem, and an unknown field is reported', () => {
   expect(() => read({ kind: 'Pod' })).toThrow('scheduler.yaml: kind is "Pod"');
   const enabled = [{ name: 'Nonsense' }];
   expect(() => read({ profiles: [{ plugins: { filter: { enabled } } }] })).toThrow('there is no plugin "Nonsense"');

@@ -55,7 +55,7 @@ const get = (client: FakeApiClient, name: string) => client.get<Pod>(resources.p
 const nodeOf = async (client: FakeApiClient, name: string) => (await get(client, name)).spec?.nodeName;
 const conditionOf = async (client: FakeApiClient, name: string) => (await get(client, name)).status?.conditions?.[0];
 
-test('a nodeCacheCapable extender receives names, filters and scores, and the next extender sees only the remaining nodes', async () => {
+test('a nodeCacheCapable extender gets only node names, its filter and scores apply, and the next extender sees only the remaining nodes', async () => {
   const first = await extender({
     filter: ({ NodeNames }) => ({ NodeNames: NodeNames.filter((name: string) => name !== 'a') }),
     prioritize: ({ NodeNames }) => NodeNames.map((Host: string) => ({ Host, Score: Host === 'c' ? 10 : 0 })),
@@ -88,7 +88,7 @@ test('a nodeCacheCapable extender receives names, filters and scores, and the ne
   expect(left.toSorted()).toEqual(['b', 'c', 'd']);
 });
 
-test("an extender's reasons are reported, and pods that it does not manage do not wait for it", async () => {
+test("an extender's reasons appear in the pod's condition, and pods that the extender does not manage do not wait for it", async () => {
   let answer: (value: unknown) => void = () => undefined;
   const gpus = await extender({ filter: () => new Promise((resolve) => (answer = resolve)) });
   const client = await cluster(

@@ -109,7 +109,7 @@ test('host ports: a port in use on all addresses rejects the node, unless the pr
   expect(decide(cache, pod(port(8080, { protocol: 'UDP' })))).toEqual({ nodeName: 'a' });
 });
 
-test('spreading: pods of one owner go to the node with the fewest of them', () => {
+test('spreading: a pod goes to the node with fewer pods of its owner, although that node is fuller', () => {
   const cache = cluster({ a: {}, b: {} }, [
     ['a', asking('10m'), 'rs'],
     ['b', asking('200m'), 'other'],
@@ -117,7 +117,7 @@ test('spreading: pods of one owner go to the node with the fewest of them', () =
   expect(decide(cache, pod(asking('10m'), 'new', 'rs'))).toEqual({ nodeName: 'b' });
 });
 
-test('topology spread: a hard constraint bounds the skew between domains', () => {
+test('topology spread: a hard constraint keeps a pod pending if the only node with capacity would exceed maxSkew', () => {
   const cache = cluster({ a: { labels: { zone: '1' } }, b: { labels: { zone: '2' }, allocatable: { cpu: '0' } } }, [
     ['a', {}],
   ]);
@@ -137,7 +137,7 @@ const term = { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabe
 const apart = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
 const together = { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
 
-test('pod anti-affinity: allows one pod per domain, and applies in both directions', () => {
+test('pod anti-affinity: applies in both directions, and keeps a pod pending if no other domain exists', () => {
   const cache = cluster({ a: {}, b: {} }, [['a', { affinity: apart }]]);
   expect(decide(cache, pod({ affinity: apart }))).toEqual({ nodeName: 'b' });
   expect(decide(cache, pod({}))).toEqual({ nodeName: 'b' });
@@ -147,7 +147,7 @@ test('pod anti-affinity: allows one pod per domain, and applies in both directio
   });
 });
 
-test('pod affinity: follows a matching pod, lets the first pod go anywhere, and ignores other namespaces', () => {
+test('pod affinity: follows a matching pod, admits the first pod that matches its own term, and ignores other namespaces', () => {
   const cache = cluster({ a: {}, b: {} }, [['b', asking('1500m')]]);
   expect(decide(cache, pod({ affinity: together }))).toEqual({ nodeName: 'b' });
   expect(decide(cluster({ a: {} }), pod({ affinity: together }))).toEqual({ nodeName: 'a' });

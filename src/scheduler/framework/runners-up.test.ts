@@ -29,7 +29,7 @@ test('identical pods share a search, and are still spread over zones and nodes',
   expect(looks()).toBeLessThan((40 * 100) / 2);
 });
 
-test('a runner-up node from an earlier search is not chosen if the pod no longer fits there', () => {
+test('reusing runner-up nodes from earlier searches violates neither anti-affinity nor a spread constraint', () => {
   const { world } = largeCluster();
   const term = { topologyKey: hostname, labelSelector: { matchLabels: { app: 'x' } } };
   const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
