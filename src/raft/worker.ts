@@ -37,7 +37,10 @@ async function tied({ port, descriptor }: LifelineEnd, log: Log): Promise<number
     await tieLifeline(descriptor);
     return port;
   } catch (error) {
-    log.warn({ reason: String(error) }, 'no lifeline: peers will take longer to detect the exit of this process');
+    log.warn(
+      { reason: String(error) },
+      'cannot set up the exit-detection socket (lifeline): other masters will take longer to notice if this process exits',
+    );
     return undefined;
   }
 }
@@ -107,5 +110,5 @@ async function run(port: MessagePort, options: WorkerData): Promise<void> {
   thread.start();
 }
 
-assert(parentPort, 'worker.ts runs as a worker thread only');
+assert(parentPort, 'worker.ts must be run as a worker thread');
 await run(parentPort, workerData as WorkerData);

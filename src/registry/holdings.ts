@@ -69,7 +69,10 @@ export class Holdings {
     const { client, actor, logger } = this.#options;
     if (await this.#namespace(namespace)) return;
     if (!(await mayCreate(namespace)))
-      throw new RegistryError('NAME_UNKNOWN', `images belong to a namespace, and there is no namespace "${namespace}"`);
+      throw new RegistryError(
+        'NAME_UNKNOWN',
+        `the namespace "${namespace}" does not exist, and you may not create it: images must belong to a namespace`,
+      );
     try {
       await (actor?.writer ?? client).create(resources.namespaces, {
         apiVersion: 'v1',
@@ -390,7 +393,7 @@ export class Holdings {
       bytes: parseQuota(quota),
       refusal: (usedBytes) =>
         refusal(
-          `images of namespace "${namespace}" may take ${quota}, and take ${usedBytes} bytes already: delete some, run "trimast image prune", or raise the annotation ${quotaAnnotation}`,
+          `this blob would exceed the image quota of namespace "${namespace}" (${quota}, with ${usedBytes} bytes already used): delete images, run "trimast image prune", or raise the annotation ${quotaAnnotation}`,
         ),
     };
   }

@@ -13,12 +13,8 @@ export function parseQuota(text: string): number {
   try {
     return Number(parseQuantity(text).nanos / nanosPerUnit);
   } catch (cause) {
-    throw new RegistryError(
-      'DENIED',
-      `the quota of this namespace's images, "${text}", is not a quantity such as 10Gi`,
-      {
-        cause,
-      },
-    );
+    throw new RegistryError('DENIED', `the image quota or cache size "${text}" is not a quantity such as 10Gi`, {
+      cause,
+    });
   }
 }

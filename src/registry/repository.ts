@@ -24,7 +24,9 @@ export function parseRepository(text: string): Repository {
     new RegistryError('NAME_INVALID', `"${text.slice(0, 300)}" is not a valid repository name: ${why}`);
   if (text.length > maxNameLength) throw refuse(`it has more than ${maxNameLength} characters`);
   if (!namePattern.test(text))
-    throw refuse('names have lower-case letters and digits, separated by ".", "_", "__", "/" or one or more "-"');
+    throw refuse(
+      'it must consist of lower-case letters and digits, separated by ".", "_", "__", "/" or one or more "-"',
+    );
   const slash = text.indexOf('/');
   if (slash < 0) return { namespace: defaultNamespace, name: text };
   const namespace = text.slice(0, slash);

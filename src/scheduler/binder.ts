@@ -107,7 +107,7 @@ export class Binder {
     const { permit, preBind } = this.#frameworkOf(placement);
     for (const plugin of permit) {
       const node = this.#core.cluster.node(nodeName);
-      const reason = node ? await plugin.permit(pod, node) : `node ${nodeName} is gone`;
+      const reason = node ? await plugin.permit(pod, node) : `node ${nodeName} no longer exists`;
       if (reason === undefined) continue;
       this.#giveUp(placement);
       this.#handlers.refused(placement, reason);

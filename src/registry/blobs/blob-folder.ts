@@ -331,7 +331,7 @@ export class BlobFolder {
     if (known) return known;
     const upload = await Upload.open(this.#uploadFile(id));
     if (!upload)
-      throw new RegistryError('BLOB_UPLOAD_UNKNOWN', 'this upload does not exist or has ended: start a new one');
+      throw new RegistryError('BLOB_UPLOAD_UNKNOWN', 'this upload does not exist or has ended: start a new upload');
     this.#uploads.set(id, upload);
     return upload;
   }
@@ -341,7 +341,7 @@ export class BlobFolder {
     if (freeBytes >= bytes) return;
     throw new RegistryError(
       'UNAVAILABLE',
-      'this node has no more space for images: delete unused images, or give the node more space',
+      'the node that receives this blob has no more space for images: delete unused images, or give the node more space',
       {
         status: 507,
       },

@@ -59,7 +59,7 @@ export class KeptBlobs {
       reason ??
       new RegistryError(
         'UNAVAILABLE',
-        'no ready node can store images: each is full, stores no images or does not respond',
+        'cannot store the image: every node that was checked is full, has image storage turned off, or does not respond',
       )
     );
   }
@@ -156,8 +156,8 @@ export class KeptBlobs {
     let reason: unknown = new RegistryError(
       'UNAVAILABLE',
       nodes.length === 0
-        ? `the data of ${digest} is missing: no node has a copy. Bring its disk back, or push the image again`
-        : `no node that has ${digest} is ready: it is on ${nodes.join(', ')}`,
+        ? `the data of ${digest} is missing: no node has a copy. Bring back the disk that held it, or push the image again`
+        : `${digest} is stored only on nodes that are not ready: ${nodes.join(', ')}`,
     );
     const failed = (node: NodeAddress, error: unknown) => {
       reason = error;

@@ -96,7 +96,7 @@ export class NodeClient implements NodeStore, NodeRecords {
     signal?: AbortSignal,
   ): Promise<AsyncIterable<Buffer>> {
     const response = await this.#ask(node, 'GET', `blobs/${digest}?start=${start}&end=${end}`, { signal });
-    response.setTimeout(silenceLimitMs, () => response.destroy(new Error('the node has stopped sending')));
+    response.setTimeout(silenceLimitMs, () => response.destroy(new Error("the node stopped sending the blob's data")));
     return response;
   }
 
@@ -157,7 +157,7 @@ export class NodeClient implements NodeStore, NodeRecords {
             : new Error(`it is "${certificate.subject.CN}"`),
       });
       const fail = (cause: Error) => {
-        const message = `node "${node.name}" does not answer: ${cause.message}`;
+        const message = `the request to node "${node.name}" failed: ${cause.message}`;
         // The request body's source may itself fail with a RegistryError, which is passed on.
         reject(cause instanceof RegistryError ? cause : new RegistryError('UNAVAILABLE', message, { cause }));
       };

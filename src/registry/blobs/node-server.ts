@@ -124,7 +124,7 @@ export class NodeServer {
         await folder.epochs.removeManifest(name);
         return json({});
     }
-    throw new RegistryError('UNSUPPORTED', `${request.method} is not possible on ${pathname}`);
+    throw new RegistryError('UNSUPPORTED', `${request.method} is not supported for ${pathname}`);
   }
 
   async #send(digest: Digest, query: URLSearchParams, response: ServerResponse): Promise<void> {

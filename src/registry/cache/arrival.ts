@@ -98,7 +98,8 @@ export class Arrival {
     }
     signal.throwIfAborted();
     if (!this.#file || this.#file.writtenBytes < this.#file.sizeBytes) return false;
-    if (`sha256:${hash.digest('hex')}` !== digest) throw new Error('the downloaded data has a different digest');
+    if (`sha256:${hash.digest('hex')}` !== digest)
+      throw new Error('the downloaded data has a different digest than the one requested');
     return true;
   }
 

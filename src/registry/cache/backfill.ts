@@ -34,7 +34,10 @@ export class Backfill {
         .finally(() => this.#pending.delete(image))
         .catch((error: Error) => {
           if (signal.aborted) return;
-          logger.warn({ image, attempt, reason: error.message }, 'a cached image is incomplete');
+          logger.warn(
+            { image, attempt, reason: error.message },
+            'cannot download the remaining parts of a cached image',
+          );
           if (attempt < maxAttempts) this.schedule(image, complete, attempt + 1);
         });
     this.#pending.set(

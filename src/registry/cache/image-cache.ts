@@ -192,7 +192,7 @@ export class ImageCache {
       const atMs = Date.parse(known.metadata?.annotations?.[annotations.answered] ?? '');
       this.#options.logger.warn(
         { image: fullName(repository), tag, reason: error.message },
-        'the registry is unavailable: serving the last known digest of the tag',
+        'the upstream registry is unavailable: serving the last known digest of the tag',
       );
       return { digest: known.spec.digest, earlier: { atMs: atMs || 0, reason: error.message } };
     }
@@ -216,7 +216,7 @@ export class ImageCache {
       if (isDigest(reference) && digest !== reference)
         throw new RegistryError(
           'DIGEST_INVALID',
-          `${name.registry} returned a manifest with the digest ${digest} for ${reference}`,
+          `${name.registry} returned a manifest with the digest ${digest} instead of the requested ${reference}`,
         );
       await catalog.addImage(repository, digest, content, readManifest(content, answer.headers['content-type']));
       return content;

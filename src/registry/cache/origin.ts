@@ -120,7 +120,7 @@ export class Origins {
       const known =
         error instanceof OriginError
           ? error
-          : new OriginError('away', `${name.registry} does not answer: ${(error as Error).message}`, undefined, {
+          : new OriginError('away', `the request to ${name.registry} failed: ${(error as Error).message}`, undefined, {
               cause: error,
             });
       if (known.kind === 'refused') throw known;
@@ -191,11 +191,11 @@ export class Origins {
     if (refusals.includes(statusCode))
       throw new OriginError(
         'refused',
-        `${url.host} does not accept the account of the cache, or denies access to this repository (status ${statusCode})`,
+        `${url.host} rejects the image cache's credentials, or denies access to this repository (status ${statusCode})`,
       );
     const token = statusCode === 200 ? tokenIn(text) : undefined;
     if (token === undefined)
-      throw new OriginError('away', `the token service ${url.host} answers ${statusCode} without a token`);
+      throw new OriginError('away', `the token service ${url.host} returned status ${statusCode} and no token`);
     return `Bearer ${token}`;
   }
 
@@ -203,8 +203,9 @@ export class Origins {
     answer.resume();
     const { statusCode = 0 } = answer;
     if (statusCode === 429) return this.#limit(registry, answer);
-    if (statusCode >= 500 || statusCode === 408) return new OriginError('away', `${registry} answers ${statusCode}`);
-    return new OriginError('refused', `${registry} answers ${statusCode} for ${path}/${what}`);
+    if (statusCode >= 500 || statusCode === 408)
+      return new OriginError('away', `${registry} returned status ${statusCode}`);
+    return new OriginError('refused', `${registry} returned status ${statusCode} for ${path}/${what}`);
   }
 
   /** Builds the error for a 429. `Retry-After` holds seconds or a date. */
@@ -216,7 +217,7 @@ export class Origins {
     const time = new Date(untilMs).toISOString();
     return new OriginError(
       'limited',
-      `${registry} is rate limiting requests (429); the next attempt is at ${time}`,
+      `${registry} is rate limiting requests (429); no more requests are sent until ${time}`,
       untilMs,
     );
   }

@@ -60,7 +60,7 @@ export class Catalog {
     if (content && digestOf(algorithmOf(digest), content) === digest) return content;
     throw new RegistryError(
       'MANIFEST_UNKNOWN',
-      `the manifest ${digest} was changed since it was pushed: push it again`,
+      `the stored manifest ${digest} no longer matches its digest: push it again`,
     );
   }
 

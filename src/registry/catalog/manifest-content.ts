@@ -12,9 +12,13 @@ export async function readManifestContent(source: AsyncIterable<Buffer>): Promis
   for await (const chunk of source) {
     bytes += chunk.length;
     if (bytes > maxManifestBytes)
-      throw new RegistryError('MANIFEST_INVALID', `a manifest may have at most ${maxManifestBytes} bytes`, {
-        status: 413,
-      });
+      throw new RegistryError(
+        'MANIFEST_INVALID',
+        `the manifest is larger than the limit of ${maxManifestBytes} bytes`,
+        {
+          status: 413,
+        },
+      );
     chunks.push(chunk);
   }
   return Buffer.concat(chunks);

@@ -65,7 +65,7 @@ export function readManifest(content: Buffer, contentType: string | undefined): 
   const mediaType = own ?? (isUseful ? given : manifest.manifests ? mediaTypes.index : mediaTypes.image);
   if (typeof mediaType !== 'string' || !mediaTypePattern.test(mediaType) || renderedTypePattern.test(mediaType))
     throw invalid(`${JSON.stringify(mediaType).slice(0, 100)} is not a manifest media type`);
-  if (manifest.schemaVersion === 1) throw invalid('manifests of schema 1 are too old: push with a current client');
+  if (manifest.schemaVersion === 1) throw invalid('schemaVersion 1 is not supported: push with a current client');
   if (manifest.schemaVersion !== undefined && manifest.schemaVersion !== 2) throw invalid('its schemaVersion is not 2');
   const { config, layers = [], blobs = [], manifests = [], subject, annotations } = manifest;
   for (const list of [layers, blobs, manifests])
@@ -83,7 +83,7 @@ export function readManifest(content: Buffer, contentType: string | undefined): 
     annotations,
   };
   const isImage = mediaType === mediaTypes.image || mediaType === mediaTypes.dockerImage;
-  if (isImage && !config) throw invalid('an image must have a config');
+  if (isImage && !config) throw invalid('an image manifest must have a "config" field');
   return facts;
 }
 

@@ -24,7 +24,7 @@ export async function answerCached(cache: ImageCache, call: Call, registry: stri
   const { user, method, request, response } = call;
   const { path, what, reference } = asked;
   if (!mayAsk.some((group) => user.groups.includes(group)))
-    throw new RegistryError('DENIED', `images of ${registry} are for the nodes of this cluster: pull them there`);
+    throw new RegistryError('DENIED', `only nodes and cluster administrators may pull cached images of ${registry}`);
   if ((method !== 'GET' && method !== 'HEAD') || (what !== 'manifests' && what !== 'blobs'))
     throw new RegistryError('UNSUPPORTED', `${method} on ${what} is not supported for images of ${registry}`);
   if (!isRepositoryName(path) || !(isDigest(reference) || isTag(reference)))

@@ -34,7 +34,7 @@ export async function mustBeAllowed({ access, user }: Call, verb: RegistryVerb, 
   const what = { get: 'pull from', create: 'push to', delete: 'delete from' }[verb];
   throw new RegistryError(
     'DENIED',
-    `user "${user.name}" may not ${what} ${fullName(repository)}: it needs the right to ${verb} images.registry.trimast.io in namespace "${namespace}"`,
+    `user "${user.name}" may not ${what} ${fullName(repository)}: this requires permission to ${verb} images.registry.trimast.io in namespace "${namespace}"`,
   );
 }
 
@@ -75,7 +75,9 @@ export function pageOf({ query, response }: Call, path: string, all: readonly st
   const asked = query.get('n');
   const count = asked === null ? maxEntries : Number(asked);
   if (!Number.isInteger(count) || count < 0)
-    throw new RegistryError('UNSUPPORTED', `n=${asked} is not a whole number of 0 or more`, { status: 400 });
+    throw new RegistryError('UNSUPPORTED', `the parameter n must be a whole number of 0 or more, not "${asked}"`, {
+      status: 400,
+    });
   const rest = all.toSorted(byCode).filter((one) => last === null || byCode(one, last) > 0);
   const page = rest.slice(0, Math.min(count, maxEntries));
   const end = page.at(-1);

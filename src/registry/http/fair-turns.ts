@@ -65,7 +65,7 @@ export class FairTurns {
   #wait(key: string, share: Share, signal: AbortSignal): Promise<void> {
     const isOwnLimit = share.waiting.size >= this.#limits.waitingPerUser;
     if (isOwnLimit || this.#waiting >= this.#limits.waiting) {
-      const message = `too many requests ${isOwnLimit ? `of ${key} ` : ''}are waiting for the registry: try again later`;
+      const message = `too many requests ${isOwnLimit ? `from ${key} ` : ''}are waiting for the registry: try again later`;
       throw new RegistryError('TOOMANYREQUESTS', message, { headers: { 'retry-after': '1' } });
     }
     return new Promise((resolve, reject) => {

@@ -64,7 +64,7 @@ async function* adopt(options: MaintenanceOptions, holdings: Holdings, call: Cal
   const { dryRun, includes } = parameters(call, ['namespace', 'repository', 'tags', 'layers']);
   const tags = call.query.get('tags') ?? undefined;
   if (tags !== undefined && tags !== 'move' && tags !== 'keep')
-    throw badRequest(`tags is "${tags}": expected move or keep`);
+    throw badRequest(`the parameter tags must be "move" or "keep", not "${tags}"`);
   const layers = call.query.get('layers');
   const target = layers === null ? undefined : parseTagged(layers);
   for (const verb of ['get', 'create'] as const) await mustBeAllowedIn(call, verb, '');
@@ -79,7 +79,8 @@ async function* adopt(options: MaintenanceOptions, holdings: Holdings, call: Cal
 async function* prune({ client, clock }: MaintenanceOptions, holdings: Holdings, call: Call): AsyncGenerator<Outcome> {
   const { dryRun, namespace, name, includes } = parameters(call, ['namespace', 'repository', 'olderThanSeconds']);
   const seconds = call.query.get('olderThanSeconds') ?? String(holdMs / 1_000);
-  if (!/^\d{1,12}$/.test(seconds)) throw badRequest(`olderThanSeconds is "${seconds}": expected a whole number`);
+  if (!/^\d{1,12}$/.test(seconds))
+    throw badRequest(`the parameter olderThanSeconds must be a whole number of at most 12 digits, not "${seconds}"`);
   for (const verb of dryRun ? (['get'] as const) : (['get', 'delete'] as const))
     await mustBeAllowedIn(call, verb, namespace ?? '', name);
   const images = await (namespace === undefined
@@ -103,12 +104,15 @@ async function* prune({ client, clock }: MaintenanceOptions, holdings: Holdings,
 function parameters({ query }: Call, allowed: readonly string[]) {
   for (const [key, value] of query) {
     if (key !== 'dryRun' && !allowed.includes(key)) throw badRequest(`unknown parameter "${key}"`);
-    if (value === '' || query.getAll(key).length > 1) throw badRequest(`parameter ${key} needs exactly one value`);
+    if (value === '' || query.getAll(key).length > 1)
+      throw badRequest(`the parameter ${key} must have exactly one non-empty value`);
   }
   const dryRun = query.get('dryRun') ?? 'false';
-  if (dryRun !== 'true' && dryRun !== 'false') throw badRequest(`dryRun is "${dryRun}": expected true or false`);
+  if (dryRun !== 'true' && dryRun !== 'false')
+    throw badRequest(`the parameter dryRun must be "true" or "false", not "${dryRun}"`);
   const [namespace, name] = [query.get('namespace') ?? undefined, query.get('repository') ?? undefined];
-  if (name !== undefined && namespace === undefined) throw badRequest('a repository needs a namespace');
+  if (name !== undefined && namespace === undefined)
+    throw badRequest('the parameter repository also requires the parameter namespace');
   const includes = (one: Repository) =>
     (namespace ?? one.namespace) === one.namespace && (name ?? one.name) === one.name;
   return { dryRun: dryRun === 'true', namespace, name, includes };
@@ -131,7 +135,7 @@ async function mustBeAllowedIn(
   const scope = namespace === '' ? 'in all namespaces' : `in namespace "${namespace}"`;
   throw new RegistryError(
     'DENIED',
-    `user "${user.name}" needs the right to ${verb} images.registry.trimast.io ${scope}`,
+    `user "${user.name}" needs permission to ${verb} images.registry.trimast.io ${scope}`,
   );
 }
 

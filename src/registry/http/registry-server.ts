@@ -70,7 +70,7 @@ export class RegistryServer {
   /** Handles a request. Never rejects: errors become responses. */
   async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const gone = new AbortController();
-    response.once('close', () => gone.abort(new Error('the client is gone')));
+    response.once('close', () => gone.abort(new Error('the client disconnected')));
     for (const [name, value] of Object.entries(commonHeaders)) response.setHeader(name, value);
     try {
       const user = await this.#options.access.identify(request);
@@ -122,7 +122,7 @@ export class RegistryServer {
 
   /** Responds with a new token. It has no scopes, because permissions are checked on every request. */
   #giveToken(call: Call): void {
-    if (call.method !== 'GET') throw new RegistryError('UNSUPPORTED', 'request tokens with GET');
+    if (call.method !== 'GET') throw new RegistryError('UNSUPPORTED', 'a token must be requested with GET');
     const asked = Number(call.query.get('seconds') ?? tokenSeconds);
     const seconds = Math.min(Math.max(Number.isInteger(asked) ? asked : tokenSeconds, 60), longestTokenSeconds);
     const token = this.#options.access.issueToken(call.user, seconds);

@@ -14,7 +14,7 @@ export async function answerUpload(holdings: Holdings, call: RepositoryCall, upl
   await mustBeAllowed(call, 'create', call.repository);
   if (upload === '') {
     if (call.method === 'POST') return begin(holdings, call);
-    throw new RegistryError('UNSUPPORTED', 'an upload begins with POST');
+    throw new RegistryError('UNSUPPORTED', 'an upload must be started with POST');
   }
   switch (call.method) {
     case 'GET':

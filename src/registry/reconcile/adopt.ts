@@ -51,7 +51,7 @@ export async function* adoptLayers(adoption: Adoption, repository: Repository, t
   if (loose.length === 0) return;
   const target = `${fullName(repository)}:${tag}`;
   if (await holdings.catalog.tag(repository, tag))
-    throw new RegistryError('DENIED', `${target} exists: choose another tag`, { status: 409 });
+    throw new RegistryError('DENIED', `the tag ${target} already exists: choose another tag`, { status: 409 });
   if (!dryRun) await prepare(repository);
   const layers: object[] = [];
   for (const { digest, sizeBytes } of loose) {
@@ -87,7 +87,7 @@ async function adoptImage(adoption: Adoption, copy: ManifestCopy, choice: ImageC
   const repository = parseRepository(`${namespace}/${spec.repository}`);
   const content = await holdings.catalog.manifest({ spec });
   const missing = blobs.find((digest) => disksWith(survey, digest).length === 0);
-  if (missing) throw new Error(`no ready node has its layer ${missing}`);
+  if (missing) throw new Error(`layer ${missing} was not found on any ready node whose disk could be read`);
   const taken: string[] = [];
   for (const tag of copy.tags) {
     const current = await holdings.catalog.tag(repository, tag);
@@ -113,7 +113,8 @@ async function adoptBlob({ holdings, store, survey }: Adoption, repository: Repo
   );
   const intact = verified.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   const blob = intact[0] && { digest, sizeBytes: intact[0].sizeBytes, nodes: intact.map(({ node }) => node) };
-  if (!blob || !(await holdings.adopt(repository, blob))) throw new Error(`no node has an intact copy of ${digest}`);
+  if (!blob || !(await holdings.adopt(repository, blob)))
+    throw new Error(`no node could confirm that it has an intact copy of ${digest}`);
 }
 
 /** If several manifest copies have the same tag, keeps it only on the newest. `copies` must be sorted newest first. */

@@ -71,7 +71,7 @@ export class CacheClient {
     if (statusCode === 429) {
       const seconds = headers['retry-after'];
       throw new RegistryLimitError(
-        `${image.registry} is rate limiting this cluster (429); the next attempt is in ${seconds} s; the image is not in the cache yet`,
+        `${image.registry} is rate limiting this cluster (429), and the image is not in the cache yet: retry in ${seconds} s`,
       );
     }
     if (statusCode !== 200 || typeof digest !== 'string') return undefined;
@@ -93,7 +93,9 @@ export class CacheClient {
     const { statusCode, headers } = answer;
     if (statusCode === 200 || statusCode === 206)
       return { sizeBytes: offset + Number(headers['content-length']), body: answer };
-    throw new Error(`the cache answers ${statusCode}: ${(await buffer(answer)).toString().slice(0, 300)}`);
+    throw new Error(
+      `the cluster's image cache returned status ${statusCode}: ${(await buffer(answer)).toString().slice(0, 300)}`,
+    );
   }
 
   /**
@@ -108,7 +110,7 @@ export class CacheClient {
     offset: number,
     signal?: AbortSignal,
   ): Promise<IncomingMessage> {
-    let reason: unknown = new Error('no master is known');
+    let reason: unknown = new Error('this node knows no master address');
     for (const master of inOrder(this.#options.masters(), `${image.registry}/${image.path}`)) {
       try {
         return await this.#askOne(master, image, method, what, offset, signal);

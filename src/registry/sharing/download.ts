@@ -123,7 +123,7 @@ export class Download implements Blob {
     if (this.#isClosed) throw error;
     this.#logger.info(
       { node, digest: this.#digest, reason: error.message },
-      'cannot get a blob from a node; trying another source',
+      'cannot get a blob from a node; trying another source, if there is one',
     );
     this.#failed.push(node);
   }

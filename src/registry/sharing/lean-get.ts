@@ -140,7 +140,7 @@ class Transfer {
     // Ignore the body of an unsuccessful response, however it is framed.
     const contentLength = status >= 300 ? 0 : Number(/\r\ncontent-length: *(\d+)/i.exec(head)?.[1]);
     if (!Number.isInteger(status) || !Number.isInteger(contentLength)) {
-      this.#fail(new Error('the response has no status or length'));
+      this.#fail(new Error('the response has no valid status line or no Content-Length'));
       return undefined;
     }
     this.#left = contentLength;

@@ -110,7 +110,7 @@ export class ImageSharing {
       const digests = await this.#content.list();
       if (!this.#isStopped) this.#options.onContent(digests);
     } catch (error) {
-      this.#options.logger.warn({ err: error }, 'images of this node cannot be listed');
+      this.#options.logger.warn({ err: error }, 'cannot list the image blobs of this node');
     }
   }
 }

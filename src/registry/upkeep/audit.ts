@@ -22,7 +22,10 @@ export async function auditDisks(options: AuditOptions, wantedCopies: number): P
   const survey = await takeSurvey(options);
   const plan = planAudit(survey, wantedCopies);
   for (const { blob, node } of plan.found) {
-    logger.info({ node: node.name, digest: blob.spec.digest }, 'found a copy of a blob that its record did not list');
+    logger.info(
+      { node: node.name, digest: blob.spec.digest },
+      'found a copy of an image blob on a node that the ImageBlob object did not list',
+    );
     await catalog.changeNodes(blob, (names) => [...new Set([...names, node.name])]);
   }
   let isComplete = await strikeMissing(options, plan);
@@ -42,7 +45,10 @@ export async function auditDisks(options: AuditOptions, wantedCopies: number): P
   for (const { node, blobs } of survey.disks)
     await options.onUnrecorded?.(node.name, plan.unrecorded.intersection(blobs).size);
   if (plan.unrecorded.size > 0)
-    logger.warn({ count: plan.unrecorded.size }, 'layers without a record are kept: see "trimast image check"');
+    logger.warn(
+      { count: plan.unrecorded.size },
+      'nodes hold image layers that the cluster has no record of, and they are not deleted: run "trimast image check"',
+    );
   return isComplete;
 }
 
@@ -58,7 +64,7 @@ async function strikeMissing({ catalog, store, logger }: AuditOptions, { missing
     const present = new Set(listed.map(({ digest }) => digest));
     for (const { blob } of own) {
       if (present.has(blob.spec.digest)) continue;
-      logger.warn({ node: node.name, digest: blob.spec.digest }, 'a copy of a blob is missing');
+      logger.warn({ node: node.name, digest: blob.spec.digest }, 'a node no longer has its copy of an image blob');
       await catalog.changeNodes(blob, (names) => names.filter((name) => name !== node.name));
     }
   }

@@ -52,7 +52,10 @@ export class EpochSync {
         await this.#sync(node, digests, placed.get(node.name) ?? new Map()).catch(ifUnsupported);
       } catch (error) {
         isComplete = false;
-        logger.warn({ node: node.name, reason: (error as Error).message }, 'manifests were not copied to a node');
+        logger.warn(
+          { node: node.name, reason: (error as Error).message },
+          'cannot update the manifest copies and blob markers on a node',
+        );
       }
     };
     const concerned = (await nodes()).filter(

@@ -136,7 +136,10 @@ export class Upkeep {
       this.#copy(one).catch((error: Error) => {
         // A failure triggers an audit, because the record may name a node that has lost the file.
         hasFailed = true;
-        logger.warn({ digest: one.blob.spec.digest, reason: error.message }, 'cannot copy a blob');
+        logger.warn(
+          { digest: one.blob.spec.digest, reason: error.message },
+          'cannot create the missing copies of an image blob',
+        );
       });
     await Promise.all([
       ...plan.copy.map((one) => this.#copying.run(() => copy(one))),
@@ -202,7 +205,7 @@ export class Upkeep {
       const name = imageKey(metadata?.namespace, spec);
       this.#incomplete.add(name);
       if (before.has(name)) continue;
-      const message = `no node has layer ${missing} of ${name}: bring its disk back, or push the image again`;
+      const message = `no node has layer ${missing} of ${name}: bring back the disk that held the layer, or push the image again`;
       this.#events.record(image as TypedObject, 'Warning', 'LayerMissing', message);
     }
   }
@@ -259,7 +262,8 @@ export class Upkeep {
         // Run a pass to cover the changes missed between two watches.
         this.#lookSoon();
       } catch (error) {
-        if (!signal.aborted) logger.debug({ reason: (error as Error).message }, 'registry: a watch ended');
+        if (!signal.aborted)
+          logger.debug({ reason: (error as Error).message }, 'registry: a watch failed; restarting it');
       }
       await new Promise<void>((resolve) => void clock.setTimer(settleMs, resolve));
     }

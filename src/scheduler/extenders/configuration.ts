@@ -83,7 +83,9 @@ export function checkExtenders(extenders: readonly ExtenderConfiguration[], file
       fail(`.urlPrefix is ${JSON.stringify(urlPrefix)}, but must begin with http:// or https://`);
     if (prioritizeVerb && weight === 0) fail(' has a prioritizeVerb: its weight must be 1 or more');
     if (tlsConfig?.insecure)
-      fail('.tlsConfig.insecure: certificates are always checked; specify the CA with caFile or caData');
+      fail(
+        '.tlsConfig.insecure is not supported, because certificates are always checked: specify the CA with caFile or caData',
+      );
     if (httpTimeout !== undefined && !(timeoutMsOf(httpTimeout) > 0))
       fail(`.httpTimeout is ${JSON.stringify(httpTimeout)}, but must be a positive duration such as 500ms or 5s`);
   }

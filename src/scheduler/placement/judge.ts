@@ -95,9 +95,9 @@ class Judge {
     const check = (holds: boolean, rule: string) => {
       if (!holds) this.broken.push(`${nameOf(pod)} on ${nameOf(node)}: ${rule}`);
     };
-    check(!this.places.has(number), 'it has a node already');
+    check(!this.places.has(number), 'the pod is already placed');
     check(!this.cordoned.has(nameOf(node)), 'the node is cordoned');
-    check(wants(pod, node), 'node selector or affinity');
+    check(wants(pod, node), "the node does not match the pod's node selector or node affinity");
     const { tolerations = [], topologySpreadConstraints = [], affinity } = pod.spec!;
     const forbids = (node.spec?.taints ?? []).filter(({ effect }) => effect !== 'PreferNoSchedule');
     check(
@@ -107,9 +107,12 @@ class Judge {
     const here = others.filter((other) => other.node === node);
     for (const resource of ['cpu', 'memory']) {
       const used = [...here.map((other) => other.pod), pod].reduce((sum, one) => sum + requested(one, resource), 0);
-      check(used <= amount(node.status!.allocatable![resource]) * (1 + 1e-9), `more ${resource} than there is`);
+      check(
+        used <= amount(node.status!.allocatable![resource]) * (1 + 1e-9),
+        `the pods request more ${resource} than the node has`,
+      );
     }
-    check(here.length < amount(node.status!.allocatable!.pods), 'too many pods');
+    check(here.length < amount(node.status!.allocatable!.pods), 'the node has too many pods');
     const taken = new Set(here.flatMap((other) => hostPorts(other.pod)));
     check(!hostPorts(pod).some((port) => taken.has(port)), 'a host port is taken');
 
@@ -121,7 +124,10 @@ class Judge {
       check(!others.some((other) => selects(term.labelSelector, other.pod) && shares(other, term)), 'anti-affinity');
     for (const other of others)
       for (const term of apart(other.pod))
-        check(!(selects(term.labelSelector, pod) && shares(other, term)), `anti-affinity of ${nameOf(other.pod)}`);
+        check(
+          !(selects(term.labelSelector, pod) && shares(other, term)),
+          `the anti-affinity of ${nameOf(other.pod)} is violated`,
+        );
     for (const term of affinity?.podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []) {
       const wanted = others.filter((other) => selects(term.labelSelector, other.pod));
       const isFirst = wanted.length === 0 && selects(term.labelSelector, pod);
@@ -131,7 +137,7 @@ class Judge {
       if (whenUnsatisfiable !== 'DoNotSchedule') continue;
       const counts = this.#counts(topologyKey, (other) => selects(labelSelector, other), pod);
       const own = counts.get(labelsOf(node)[topologyKey]!)! + 1;
-      check(own - Math.min(...counts.values()) <= maxSkew, `spread over ${topologyKey}`);
+      check(own - Math.min(...counts.values()) <= maxSkew, `maxSkew is exceeded for ${topologyKey}`);
     }
     this.places.set(number, { pod, node });
   }
