@@ -130,7 +130,7 @@ test.each([
   quirk = ({ pathname }, response) => pathname === '/token' && response.writeHead(status).end('<html>');
   const resolving = newCache().resolve(nameOf('known'), '1');
   if (isServed) expect(await resolving).toMatchObject({ digest, earlier: {} });
-  else await expect(resolving).rejects.toThrow('does not accept the account');
+  else await expect(resolving).rejects.toThrow('rejects the image cache');
 });
 
 test('a 500 for one repository does not block another', async () => {

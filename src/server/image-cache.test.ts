@@ -113,7 +113,7 @@ test('leaves uncached registries and missing images for the node to pull directl
 test('refuses an oversized manifest after a few MiB', async () => {
   const { manifest } = addImage('endless', 1_000);
   content.set(manifest, Buffer.alloc(64 * 1024 * 1024, ' '));
-  await expect(fetchBlob(manifest, 'manifests')).rejects.toThrow('at most 4194304 bytes');
+  await expect(fetchBlob(manifest, 'manifests')).rejects.toThrow('the limit of 4194304 bytes');
 });
 
 test('refuses callers other than nodes and masters', async () => {

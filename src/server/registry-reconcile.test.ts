@@ -151,7 +151,7 @@ test('a record without data is reported until the image is pushed again', async 
   await lead();
   expect((await cluster.call('GET', `/v2/team/gone/blobs/${digestOf('gone')}`)).text).toContain('no node has a copy');
   const events = async () => JSON.stringify((await cluster.client.list(resources.events, { namespace: 'team' })).items);
-  await expect.poll(events).toContain(`of ${image}: bring its disk back`);
+  await expect.poll(events).toContain(`of ${image}: bring back the disk`);
   await pushImage('team/gone', '1', 'gone');
   expect(await check()).toEqual(nothing);
 });

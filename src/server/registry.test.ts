@@ -194,7 +194,7 @@ test('a namespace cannot exceed its quota', async () => {
   await cluster.client.update(resources.namespaces, { ...namespace, metadata: { ...namespace.metadata, annotations } });
   const refused = await pushBlob('small/app', 'b'.repeat(600));
   expect(refused.status).toBe(409);
-  expect(refused.text).toContain('may take 1k');
+  expect(refused.text).toContain('(1k, with');
   expect((await pushBlob('small/app', 'c'.repeat(300))).status).toBe(201);
 });
 

@@ -25,7 +25,7 @@ test.each([
   ['a digest that is none', { layers: [{ digest: 'sha256:abc' }] }, 'is not a valid digest'],
   ['a layer that is nothing', { layers: [null] }, 'is not a valid digest'],
   ['layers that are no list', { layers: {} }, 'must be lists'],
-  ['schema 1', { schemaVersion: 1 }, 'too old'],
+  ['schema 1', { schemaVersion: 1 }, 'schemaVersion 1 is not supported'],
   ['a version that is no number', { schemaVersion: 'two' }, 'schemaVersion is not 2'],
-  ['an image without a config', { schemaVersion: 2, layers: [] }, 'must have a config'],
+  ['an image without a config', { schemaVersion: 2, layers: [] }, 'must have a "config" field'],
 ])('%s is refused', (_, manifest, why) => expect(() => read(manifest, mediaTypes.image)).toThrow(why));

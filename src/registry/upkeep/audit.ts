@@ -47,7 +47,7 @@ export async function auditDisks(options: AuditOptions, wantedCopies: number): P
   if (plan.unrecorded.size > 0)
     logger.warn(
       { count: plan.unrecorded.size },
-      'nodes hold image layers that the cluster has no record of, and they are not deleted: run "trimast image check"',
+      'nodes hold image layers without a record, which are not deleted automatically: run "trimast image check"',
     );
   return isComplete;
 }

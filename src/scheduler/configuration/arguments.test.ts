@@ -68,7 +68,7 @@ test.each([
   [{ ignoredResources: [gpu] }, 'a'],
   [{ ignoredResourceGroups: ['example.com'] }, 'a'],
   [{ ignoredResourceGroups: ['example'] }, `0/1 nodes are available: 1 Insufficient ${gpu}.`],
-])('NodeResourcesFit with %j: a pod that requests a GPU on a node without one gets the result "%s"', (args, said) => {
+])('NodeResourcesFit with %j: a pod that requests a GPU that no node has results in "%s"', (args, said) => {
   expect(cluster({ a: {} }, 'NodeResourcesFit', args).decide(requesting({ [gpu]: '1' }))).toBe(said);
 });
 

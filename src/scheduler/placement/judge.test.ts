@@ -27,29 +27,34 @@ const spread = { maxSkew: 1, topologyKey: zone, whenUnsatisfiable: 'DoNotSchedul
 
 test.each<[what: string, spec: Partial<PodSpec>, journal: string[], broken: string[]]>([
   ['all is well', {}, ['0>0 1>1'], []],
-  ['too much cpu', {}, ['0>0 1>0'], ['x-1 on a1: more cpu than there is']],
+  ['too much cpu', {}, ['0>0 1>0'], ['x-1 on a1: the pods request more cpu than the node has']],
   ['room was made', {}, ['0>0 -0 1>0'], []],
-  ['a taint', {}, ['0>2'], ['x-0 on b1: a taint']],
+  ['a taint', {}, ['0>2'], ['x-0 on b1: a taint is not tolerated']],
   ['a tolerated taint', { tolerations: [{ operator: 'Exists' }] }, ['0>2'], []],
-  ['a selector', { nodeSelector: { [zone]: 'b' } }, ['0>0'], ['x-0 on a1: node selector or affinity']],
+  [
+    'a selector',
+    { nodeSelector: { [zone]: 'b' } },
+    ['0>0'],
+    ["x-0 on a1: the node does not match the pod's node selector or node affinity"],
+  ],
   ['a host port', port, ['0>0 1>0'], ['x-1 on a1: a host port is taken']],
   ['affinity', { affinity: { podAffinity: required } }, ['0>0 1>1'], []],
   [
     'affinity over zones',
     { affinity: { podAffinity: required }, tolerations: [{ operator: 'Exists' }] },
     ['0>0 1>2'],
-    ['x-1 on b1: affinity'],
+    ["x-1 on b1: the pod's affinity is not satisfied"],
   ],
   [
     'anti-affinity',
     { affinity: { podAntiAffinity: required } },
     ['0>0 1>1'],
-    ['x-1 on a2: anti-affinity', 'x-1 on a2: anti-affinity of x-0'],
+    ["x-1 on a2: the pod's anti-affinity is violated", 'x-1 on a2: the anti-affinity of x-0 is violated'],
   ],
-  ['spread', { topologySpreadConstraints: [spread] }, ['0>0 1>1'], [`x-1 on a2: spread over ${zone}`]],
+  ['spread', { topologySpreadConstraints: [spread] }, ['0>0 1>1'], [`x-1 on a2: maxSkew is exceeded for ${zone}`]],
   ['a drained node', {}, ['0>0 1>1', '-0 =0 2>0'], ['x-0 on a1: the node is cordoned']],
-  ['a second node', {}, ['0>0 0>1'], ['x-0 on a2: it has a node already']],
-])('%s', (_, spec, journal, broken) => {
+  ['a second node', {}, ['0>0 0>1'], ['x-0 on a2: the pod is already placed']],
+])('the placement check reports exactly the broken rules: %s', (_, spec, journal, broken) => {
   expect(judge(scenario(spec), journal).broken).toEqual(broken);
 });
 

@@ -102,7 +102,7 @@ class Judge {
     const forbids = (node.spec?.taints ?? []).filter(({ effect }) => effect !== 'PreferNoSchedule');
     check(
       forbids.every((taint) => tolerates(tolerations, taint)),
-      'a taint',
+      'a taint is not tolerated',
     );
     const here = others.filter((other) => other.node === node);
     for (const resource of ['cpu', 'memory']) {
@@ -121,7 +121,10 @@ class Judge {
     const apart = (one: Pod) =>
       one.spec!.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
     for (const term of apart(pod))
-      check(!others.some((other) => selects(term.labelSelector, other.pod) && shares(other, term)), 'anti-affinity');
+      check(
+        !others.some((other) => selects(term.labelSelector, other.pod) && shares(other, term)),
+        "the pod's anti-affinity is violated",
+      );
     for (const other of others)
       for (const term of apart(other.pod))
         check(
@@ -131,7 +134,7 @@ class Judge {
     for (const term of affinity?.podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []) {
       const wanted = others.filter((other) => selects(term.labelSelector, other.pod));
       const isFirst = wanted.length === 0 && selects(term.labelSelector, pod);
-      check(isFirst || wanted.some((other) => shares(other, term)), 'affinity');
+      check(isFirst || wanted.some((other) => shares(other, term)), "the pod's affinity is not satisfied");
     }
     for (const { topologyKey, maxSkew, whenUnsatisfiable, labelSelector } of topologySpreadConstraints) {
       if (whenUnsatisfiable !== 'DoNotSchedule') continue;
