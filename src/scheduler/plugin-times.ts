@@ -22,7 +22,7 @@ const refused = (refusal: Refusal | undefined) =>
   refusal ? (refusal.isFinal ? 'UnschedulableAndUnresolvable' : 'Unschedulable') : 'Success';
 const succeeded = () => 'Success';
 
-/** Each method's extension point, and a function that maps its result to the status label. */
+/** For each sampled method, its extension point and a function that maps its result to the status label. */
 const sampledPoints = {
   preFilter: [
     'PreFilter',

@@ -14,7 +14,7 @@ import { marksOf, type PodMatcher, selectedPods } from './cluster/matcher.ts';
 import { resizedRequests } from './resized-requests.ts';
 import type { AffinityTerm, ClaimUse, ExtendedRequest, HostPort, Labels, PodShape, SpreadConstraint } from './types.ts';
 
-/** The scheduler of pods that name none. */
+/** The scheduler name of pods that do not set `spec.schedulerName`. */
 export const schedulerName = 'default-scheduler';
 
 /**

@@ -26,7 +26,7 @@ interface Waiting {
   sequence: number;
   /** When the pod's last attempt ended. */
   triedAtMs: number;
-  /** The node on which pods were preempted for this pod. It waits only for those victims, without a backoff. */
+  /** The node on which pods were preempted for this pod. The pod waits only for those victims, without a backoff. */
   nominatedNode: string;
   /** When the pod's backoff ends. */
   dueAtMs: number;
@@ -133,7 +133,7 @@ export class SchedulingQueue {
     else this.#nominated.set(nominatedNode, new Set([waiting]));
   }
 
-  /** Returns the verdict on an identical parked pod, if no event since may have changed it. */
+  /** Returns why an identical parked pod is unschedulable, unless an event since then may have changed that. */
   hopeless(pod: PodInfo): Hopeless | undefined {
     return this.#unschedulable.known(pod);
   }

@@ -148,7 +148,7 @@ export class Reports {
   }
 
   /**
-   * Logs a failed write. Failures are expected if the pod was just deleted or bound, or if this scheduler no longer
+   * Logs a failed request. Failures are expected if the pod was just deleted or bound, or if this scheduler no longer
    * leads.
    */
   #failed(pod: Pod, error: unknown, what: string): void {

@@ -23,7 +23,7 @@ import type { PodInfo } from './types.ts';
 
 export { schedulerName } from './pod-shape.ts';
 
-/** The longest time that a decided pod waits for its batch to fill. */
+/** The longest time that a decided pod waits for more pods to join its batch. */
 const gatherMs = 250;
 /** A busy master binds at most once in this interval, so that pods that arrive one by one also share Raft rounds. */
 const busyPaceMs = 100;
@@ -184,7 +184,10 @@ class Scheduler {
     }
   };
 
-  /** Batches bindings and victim deletions, so that masters, agents and watchers each handle them in one update. */
+  /**
+   * Batches bindings and victim deletions, so that masters, agents and watchers can each process a whole batch in one
+   * update.
+   */
   #bindSoon(): void {
     if (this.#isGathering || (!this.#binder.hasDecided && this.#victims.length === 0)) return;
     if (performance.now() < this.#hurriesUntilMs) {

@@ -37,8 +37,8 @@ const placed = [105, 65, 38, 96, 42, 88, 74];
 const cases = scenarios.map((scenario, index) => ({ scenario, name: scenario.name, count: placed[index] }));
 
 /**
- * The order of the nodes breaks ties, and one tie can change the result by a tenth, so both schedulers get the same
- * orders.
+ * The order of the nodes breaks ties, and one tie can change the measured skew or deviation by 10 percent, so both
+ * schedulers get the same orders.
  */
 const runsOf = (written: Scenario) =>
   recorded.scenarios[written.name]!.map((journal, order) => ({ scenario: reordered(written, order), journal }));

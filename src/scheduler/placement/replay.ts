@@ -3,7 +3,7 @@ import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { Journal } from './journal.ts';
 import { podOf, podsOf, type Scenario, type Workload } from './scenario.ts';
 
-/** A cluster with a scheduler. It reports each pod that is bound or removed to the journal. */
+/** A cluster with a scheduler. It records every binding and removal of a pod in the journal. */
 export interface Target {
   addNodes(nodes: readonly Node[]): void | Promise<void>;
   /**

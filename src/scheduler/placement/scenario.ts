@@ -13,7 +13,7 @@ export interface Workload {
 export type Step =
   /** Creates the pods of all workloads round-robin, each after the previous pod has been decided. */
   | { readonly create: readonly Workload[] }
-  /** Cordons the node and recreates its pods as new pods. */
+  /** Cordons the node, deletes its pods and creates a copy of each. */
   | { readonly drain: string };
 
 export interface Scenario {

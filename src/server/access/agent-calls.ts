@@ -31,7 +31,10 @@ export async function authorizeAgentCall(authorizer: Authorizer, call: AgentCall
   throw new ApiError('Forbidden', `User "${user.name}" cannot use ${path.split('?')[0]} of node "${node}": ${why}`);
 }
 
-/** Returns undefined for a path that only a stock kubelet serves. */
+/**
+ * Returns the agent's route for the path, or undefined if the agent has none, as for a path that only a stock kubelet
+ * serves.
+ */
 async function routeOf(path: string): Promise<Route | undefined> {
   // Imported lazily, because it loads agent code that a master seldom needs.
   const { parseRoute } = await import('../../node-agent/streaming/routes.ts');

@@ -39,7 +39,10 @@ const policyKey = { name: policyName };
 
 type Client = Pick<ApiClient, 'get' | 'patch'>;
 
-/** @throws BackupError if its credentials cannot be read */
+/**
+ * Returns the bucket of the state backups, or undefined if they do not go to S3.
+ * @throws BackupError if the bucket's credentials cannot be read
+ */
 export function stateBucketOf(backup: BackupConfig | undefined): Bucket | undefined {
   return backup && bucketOf(backup.to) ? { to: backup.to, s3: resolveS3Settings(backup.s3 ?? {}) } : undefined;
 }

@@ -40,7 +40,7 @@ export interface CertificateApiOptions {
   /** The CA of the client certificates that masters present to aggregated API servers. */
   readonly frontProxy?: SigningAuthority | undefined;
   readonly registry: CertificateRegistry;
-  /** The lifetime of issued certificates. */
+  /** The lifetime of issued certificates, in days. */
   readonly days: number;
   readonly expected: () => Promise<readonly string[]>;
   readonly members: CurrentMembers;

@@ -5,7 +5,10 @@ import type { CertificateRegistry } from './certificate-registry.ts';
 
 const dayMs = 86_400_000;
 
-/** Registers a gauge of the days until the first certificate of each kind expires. It is negative after expiry. */
+/**
+ * Registers a gauge of the days until the earliest expiry among the certificates of each kind. It is negative after
+ * expiry.
+ */
 export function addCertificateMetrics(metrics: MetricsRegistry, registry: CertificateRegistry, caFile: string): void {
   const help = 'Days until the first certificate of this kind expires.';
   metrics.sampled({ name: 'trimast_certificate_days_left', help, type: 'gauge', labels: ['kind'] }, () => {

@@ -86,7 +86,10 @@ export class CertificateRegistry {
       .items.map(({ value }) => JSON.parse(Buffer.from(value).toString('utf8')) as CertificateRecord);
   }
 
-  /** Stores the record, and skips the write if nothing has changed. */
+  /**
+   * Stores the record. The write is skipped if only `reportedMs` has changed, unless a load balancer's stored report is
+   * older than `refreshMs`.
+   */
   async save(record: CertificateRecord): Promise<void> {
     const key = prefix + record.name;
     const known = this.#store.get(key);

@@ -3,7 +3,7 @@ import type { MasterConfig } from '../config.ts';
 
 const minutesOfDay = 1_440;
 
-/** Returns the lifetime of the certificates that this master signs. */
+/** Returns the lifetime, in days, of the certificates that this master signs. */
 export function lifeDays({ certificates }: Pick<MasterConfig, 'certificates'>): number {
   const minutes = certificates?.lifeMinutes;
   return minutes === undefined ? certificateDays : minutes / minutesOfDay;

@@ -38,7 +38,7 @@ export interface CertificateRenewerOptions {
   /** Names that the certificate must no longer have. This list and `names` are reread on every check. */
   readonly retiredNames?: readonly string[];
   readonly registry: CertificateRegistry;
-  /** The lifetime of issued certificates. */
+  /** The lifetime of issued certificates, in days. */
   readonly days: number;
   /** Returns the gRPC addresses of the other masters. */
   readonly others: () => readonly string[];

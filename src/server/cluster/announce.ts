@@ -33,7 +33,10 @@ export interface AnnounceOptions {
   readonly signal: AbortSignal;
   /** Called if the member with this name and ID is running on another host, which makes this master a copy. */
   readonly onCopy: (reason: string) => void;
-  /** Called if this master's log may lack entries that it has acknowledged. It can rejoin only without its data. */
+  /**
+   * Called if this master's log may lack entries that the master has acknowledged. The master can then rejoin only
+   * after discarding its data.
+   */
   readonly onOutdated: (reason: string) => void;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Decides when a master is a copy of one on another host: after the leader has said so several times in a row, with
- * pauses in between.
+ * Decides when a master is a copy of a master that runs on another host: after the leader has said so several times in
+ * a row, with pauses in between.
  */
 import * as grpc from '@grpc/grpc-js';
 

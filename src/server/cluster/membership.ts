@@ -14,7 +14,7 @@ const addressPattern = /^.+:\d+$/;
 
 export interface Membership {
   change(request: ChangeMembershipRequest): Promise<void>;
-  /** `logEnd` is the member's last log entry. A value of 0 means that it was not sent. */
+  /** `logEnd` is the index and term of the member's last log entry. A field that the member did not send is 0. */
   announce(record: MemberRecord, logEnd?: { readonly lastIndex: number; readonly lastTerm: number }): Promise<void>;
   /**
    * `disk` identifies the member's new data directory, and `now` holds its current addresses. Earlier versions send

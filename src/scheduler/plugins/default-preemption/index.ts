@@ -131,8 +131,8 @@ function rank(pod: PodInfo, candidates: readonly Candidate[], { cluster }: Rescu
 }
 
 /**
- * The number of identical pods that one search serves: one for up to 14 candidates, and all for 100. With fewer nodes,
- * each placement changes the ranking more.
+ * The number of identical pods that one search serves: one for up to 14 candidates, rising to 100 for 100 candidates.
+ * With fewer nodes, each placement changes the ranking more.
  */
 const servedBy = (candidates: readonly Candidate[]) => Math.max(1, Math.floor((candidates.length / 10) ** 2));
 

@@ -59,8 +59,8 @@ export function selectVictims(
 }
 
 /**
- * Negative if `a` is cheaper: fewer budget violations, then lower priorities, fewer victims, and victims that started
- * later.
+ * Negative if `a` is cheaper. In order, it prefers fewer budget violations, a lower highest priority, a lower sum of
+ * priorities, fewer victims, and victims that started later.
  */
 export function compareCandidates(a: Candidate, b: Candidate): number {
   return (

@@ -69,7 +69,10 @@ function subsets(count: number, size: number, from = 0): number[][] {
   return [...subsets(count - 1, size, from + 1).map((rest) => [from, ...rest]), ...subsets(count, size, from + 1)];
 }
 
-/** `chosen` holds the devices of each request. Returns all uses including them, or undefined if they break a rule. */
+/**
+ * Returns the uses in `before` plus those of `chosen`, which holds the devices of each request. Returns undefined if
+ * `chosen` breaks a rule.
+ */
 function judge(models: Model[], totals: number[], before: Use[], claim: Claim, chosen: number[][]): Use[] | undefined {
   const uses = [...before];
   for (const [index, { count, size, tolerates }] of claim.wants.entries()) {

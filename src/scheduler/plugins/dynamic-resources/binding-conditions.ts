@@ -1,4 +1,4 @@
-/** Whether the devices of an allocated claim are ready for its pods to be bound (KEP-5007). Pure. */
+/** Determines whether the devices of an allocated claim are ready for its pods to be bound (KEP-5007). Pure. */
 import type { ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
 import { isConditionTrue } from '../../../api/meta/conditions.ts';
 import { allocatedDevices, shareKey } from '../../../api/meta/device-claims.ts';

@@ -20,7 +20,7 @@ import type { PodInfo } from '../../types.ts';
 
 export type ClaimClient = Pick<ApiClient, 'get' | 'create' | 'update' | 'patch' | 'delete'>;
 
-/** The number of write conflicts after which the pod is scheduled again. */
+/** After this many write conflicts, the reservation fails and the pod goes back to the scheduling queue. */
 const maxAttempts = 5;
 
 /**

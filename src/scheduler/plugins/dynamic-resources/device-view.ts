@@ -46,7 +46,10 @@ export interface ListedDevices {
   readonly rules?: readonly DeviceTaintRule[] | undefined;
 }
 
-/** A static view for explanations. It does not track allocations, so it cannot be used for scheduling. */
+/**
+ * A view of fixed lists, used to explain scheduling decisions. It does not record new allocations, so it cannot be used
+ * for scheduling.
+ */
 export function listedDevices({ claims, classes, slices, rules }: ListedDevices): DeviceView {
   const claimsByKey = new Map(claims.map((claim) => [keyOf(claim), claim]));
   const byResource = classesByResource(classes);

@@ -132,8 +132,8 @@ export function dynamicResources(options: DynamicResourcesOptions): Plugin {
       return 'reasons' in found ? found : undefined;
     },
     /**
-     * Deallocates claims that no placed pod uses and that failed or restrict this pod's nodes, so that other devices
-     * can be tried.
+     * Deallocates a claim that no placed pod uses if its binding conditions failed or some nodes cannot reach its
+     * devices, so that other devices can be tried.
      */
     postFilter(pod, { cluster }) {
       if (binder && hasLeftovers(pod)) reservations?.deleteLeftovers(pod).catch(binder.failed);

@@ -45,7 +45,7 @@ interface Promised {
   readonly allocation: AllocationResult;
   /** The pods that are being bound, by UID. */
   readonly consumers: Map<string, ResourceClaimConsumerReference>;
-  /** The number of writes that are in flight or have an unknown outcome. */
+  /** The number of writes that are in flight, or whose outcome is unknown and may still take effect. */
   open: number;
   writing: Promise<unknown>;
 }
@@ -271,8 +271,8 @@ export class KnownDevices implements DeviceView {
     const shown = claims.get(keyOf(claim));
     const isShown = shown !== undefined && uidOf(shown) === uidOf(claim);
     if ((isShown ? revisionOf(shown) : claims.revision) < revisionOf(claim)) {
-      // Check this promised allocation again on any claim change, because the informer never shows a new claim that is
-      // deleted before a relist.
+      // The informer never shows a new claim that is deleted before a relist. To avoid holding its devices forever,
+      // check this promised allocation again whenever any claim changes.
       if (!isShown) this.#unseen.add(promised);
       return;
     }

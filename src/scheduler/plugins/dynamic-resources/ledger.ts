@@ -1,6 +1,6 @@
 /**
- * What remains of shared counters and of shared devices' capacity during one search. A device consumes its counters
- * once, however many shares of it are allocated. Each share consumes capacity.
+ * Tracks what remains of shared counters and of shared devices' capacity during one search. A device consumes its
+ * counters once, however many shares of it are allocated. Each share consumes capacity.
  */
 import { quantityOf, type Share } from './capacity.ts';
 import type { Offered, SharedCounter } from './pools.ts';

@@ -147,7 +147,7 @@ function reaches(node: SelectableNode, { nodeName, allNodes, nodeSelector }: Pla
   return allNodes === true || matchesAnyTerm(nodeSelector?.nodeSelectorTerms ?? [], node);
 }
 
-/** @deprecated A released export that ignores shares. Use `DeviceUsage`. */
+/** @deprecated Ignores shares, and is kept only because an earlier release exported it. Use `DeviceUsage`. */
 export function takenBy(allocation: AllocationResult | undefined): string[] {
   const results = allocation?.devices?.results ?? [];
   return results.flatMap(({ driver, pool, device, adminAccess }) => (adminAccess ? [] : `${driver}/${pool}/${device}`));

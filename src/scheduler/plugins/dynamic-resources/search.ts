@@ -19,7 +19,7 @@ export const maxDevices = 32;
 export interface Alternative {
   /** `request` or `request/subrequest`. */
   readonly name: string;
-  /** The devices that match the selectors and are not held by another claim. */
+  /** The devices that match the selectors, have no untolerated taint and are available to this request. */
   readonly candidates: readonly Offered[];
   /** The capacity that this alternative would consume on each candidate that allows multiple allocations. */
   readonly shares?: ReadonlyMap<Offered, Share>;

@@ -44,7 +44,7 @@ export function strategyScore(strategy: ScoringStrategy, useOf: UseOf = resource
   };
 }
 
-/** @deprecated A released export that ignores DeviceClasses. Use `shareWith`. */
+/** @deprecated Ignores DeviceClasses, and is kept only because an earlier release exported it. Use `shareWith`. */
 export function isScored(name: string, requests: Amounts, node: NodeInfo): boolean {
   return amountOf(node.allocatable, name) > 0 && (usedByAll.has(name) || amountOf(requests, name) > 0);
 }

@@ -120,9 +120,10 @@ function domainsAmong(nodes: readonly NodeInfo[], { constraint: { topologyKey },
 const hasOwn = ({ shape }: PodInfo) => shape.hardSpread.length + shape.softSpread.length > 0;
 
 /**
- * Returns the pods that the default constraints spread. As in Kubernetes, these are the other replicas or, without a
- * replica controller, the pods of the same Services. Unlike in Kubernetes, the pods of any other controller are spread
- * too.
+ * Returns the pods that the default constraints spread. As in Kubernetes, these are the other replicas of the pod's
+ * ReplicaSet, StatefulSet or ReplicationController or, without such an owner, the pods of the same Services. Unlike in
+ * Kubernetes, a pod that no Service selects is spread with the other pods of its controller, whatever the controller's
+ * kind.
  */
 function alike(shape: PodShape, cluster: ClusterView): PodMatcher | undefined {
   const { ownerUid, isReplica } = shape;

@@ -42,8 +42,8 @@ export interface VolumeView {
 }
 
 /**
- * Called with a claim that was created, bound, lost or otherwise changed, or with undefined if a volume may have become
- * available to any claim.
+ * Called with the namespace/name of a claim that was created, deleted, bound, lost or otherwise changed, or with
+ * undefined if a volume may have become available to any claim.
  */
 export type VolumesChanged = (claim: string | undefined) => void;
 
@@ -162,7 +162,8 @@ export class KnownVolumes implements VolumeView {
   }
 
   /**
-   * Resolves when all of these claims are bound. `asked` holds the claims being provisioned, as they were written.
+   * Resolves when all claims in `given` and `asked` are bound. `given` holds the claims that got an existing volume,
+   * and `asked` the claims being provisioned, as they were written.
    *
    * @throws Error if provisioning fails or the wait times out
    */

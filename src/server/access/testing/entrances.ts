@@ -43,7 +43,7 @@ interface EntranceLimits {
 
 const policy = 'apiVersion: audit.k8s.io/v1\nkind: Policy\nomitStages: [RequestReceived]\nrules: [{level: Metadata}]';
 
-/** A user may have two watches and two other calls at a time. */
+/** Starts the ports. A user may have two watches and two other calls at a time. */
 export async function startEntrances({ fairness, userLimits }: EntranceLimits = {}) {
   const { store, proposer } = createMemoryStore();
   const events: AuditEvent[] = [];
