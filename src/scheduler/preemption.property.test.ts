@@ -197,7 +197,7 @@ test('a pod uses capacity that was freed after an identical pod had to preempt',
   expect(core.next()).toMatchObject({ pod: { name: 'high-1' }, nodeName: `node-${other}` });
 });
 
-test('a nominated pod that is updated counts as placed for other pods with its new spec', () => {
+test('a nominated pod that is updated still counts as placed when other pods are scheduled', () => {
   const { core, want } = fullCluster(2, 1);
   want(1);
   const { nominatedNode } = core.next() as Unplaced;

@@ -16,7 +16,7 @@ it.each<[string, Pod | undefined, boolean]>([
   ['is gone', undefined, false],
   ['was replaced', podOf('urgent', { uid: 'later' }), false],
   ['was bound', podOf('urgent', {}, { nodeName: 'b' }), false],
-])('deletes a victim only if the preemptor still waits: it %s', async (_, stored, isDeleted) => {
+])('deletes a victim only if the preemptor is still pending: the preemptor %s', async (_, stored, isDeleted) => {
   const clock = new ManualClock();
   const client = new FakeApiClient(clock);
   const victim = client.seed(resources.pods, podOf('victim', {}, { nodeName: 'a' }));

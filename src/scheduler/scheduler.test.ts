@@ -105,7 +105,7 @@ test("the pod's status shows the later of two unschedulable reasons, even if the
   await expect.poll(said, { timeout: 5_000 }).toBe(later);
 });
 
-test('metrics report the duration of each plugin', async () => {
+test('metrics count the timed plugin calls by plugin, extension point and status', async () => {
   const client = new FakeApiClient();
   for (const name of ['a', 'b']) await join(client, node(name));
   await join(client, node('small', '500m'));

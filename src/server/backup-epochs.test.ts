@@ -120,7 +120,7 @@ test('status warns of a copy that writes to the same destination, but not of the
   expect(await warningOf(copy)).toContain(original.names[1]);
 });
 
-test('a cluster without read permission still expires its own backups, but one whose reads fail otherwise expires none', async () => {
+test('a cluster without read permission still expires its own backups, but expires none if reads fail for another reason', async () => {
   const { Cluster, pass } = createWorld();
   const both = [new Cluster(false), new Cluster(true)];
   const rounds = async (readError: Error) => {
@@ -172,7 +172,7 @@ test('if the destination damages every new backup, the intact ones are kept and 
   expect(removed).toEqual([]);
 });
 
-test('a damaged newest backup counts as a failure, which drives the alert, until an intact one follows', async () => {
+test('a damaged newest backup is reported as a problem until an intact one follows', async () => {
   const { Cluster, pass } = createWorld();
   const cluster = new Cluster(false);
   expect((await cluster.lead()).problem).toBeUndefined();
@@ -184,7 +184,7 @@ test('a damaged newest backup counts as a failure, which drives the alert, until
   expect((await cluster.lead()).problem).toBeUndefined();
 });
 
-test('without read permission, revisions of several epochs cause a warning', async () => {
+test('without read permission, backups whose revisions indicate several epochs cause a warning', async () => {
   const { Cluster, pass } = createWorld();
   const original = new Cluster(false);
   original.readError = Object.assign(new Error('denied'), { code: 'EACCES' });

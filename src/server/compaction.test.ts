@@ -88,7 +88,7 @@ test('compacts only by size, not by age, once etcd clients have stored keys', as
   expect(calls).toHaveLength(1);
 });
 
-test('an idle store can still be watched from its current revision', async () => {
+test('an idle store is compacted only up to the revision before its current one, so that watches can start there', async () => {
   const { calls, pass } = setUp();
   await pass(2 * compactionIntervalMs);
   expect(calls.map(([revision]) => revision)).toEqual([99, 99]);

@@ -79,11 +79,14 @@ test.each(figures)("$name: the mean $what exceeds kube-scheduler's by at most 1 
   expect(ours).toBeLessThanOrEqual(theirs * tolerated);
 });
 
-test.each(cases)('$name: each node that kube-scheduler chose has our best score', ({ scenario: written }) => {
-  const choices = runsOf(written).flatMap(({ scenario, journal }) => [...choicesOf(scenario, journal)]);
-  expect(choices.length).toBeGreaterThan(100);
-  expect(choices.filter(({ isBest }) => !isBest)).toEqual([]);
-});
+test.each(cases)(
+  '$name: up to the first preemption, each node that kube-scheduler chose has our best score',
+  ({ scenario: written }) => {
+    const choices = runsOf(written).flatMap(({ scenario, journal }) => [...choicesOf(scenario, journal)]);
+    expect(choices.length).toBeGreaterThan(100);
+    expect(choices.filter(({ isBest }) => !isBest)).toEqual([]);
+  },
+);
 
 /**
  * Replays a journal and scores each placement with our plugins. It stops at the first preemption, after which pods

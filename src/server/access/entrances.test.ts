@@ -109,11 +109,11 @@ describe('a user', () => {
     ['x', { lifeMs: 1e12 }, 'at most a year'],
     ['x', { proof: 'AAAA' }, 'did not prove that it has the private key'],
     ['alice', {}, '--force'],
-  ])('%s with %j is refused', async (name, change, message) => {
+  ])('named %s cannot be added with the options %j', async (name, change, message) => {
     expect((await addUser(name, change)).body.message).toContain(message);
   });
 
-  test('loses streams and sessions on every port when revoked, and can use a new certificate', async () => {
+  test('loses dashboard sessions and REST and gRPC watches when revoked, and can use a new certificate', async () => {
     await addUser('bob');
     const { code } = (await e.http.call('POST', '/ui/codes', { as: 'bob' })).body;
     const signedIn = await e.http.call('POST', '/ui/session', { as: 'none', headers: ownPage, body: { code } });
@@ -159,7 +159,7 @@ describe('a user', () => {
       expect((await revoke(`${name}?force=true`)).status, name).toBe(400);
   });
 
-  test('with an expired certificate is refused, even on an existing connection or session', () => {
+  test('is refused once the certificate has expired, although the same credential was admitted before', () => {
     const user = { ...admin, credential: { holder: 'u', issuedMs: 0, expiresMs: 10 } };
     new Gate({ clock: { nowMs: () => 10 } }).admit(user);
     expect(() => new Gate({ clock: { nowMs: () => 11 } }).admit(user)).toThrow('expired');
@@ -262,7 +262,7 @@ test('a user at the limit of watches or calls is refused, while other users are 
   await expect.poll(() => client.unary(Health.method.check, {}), patience).toBeDefined();
 });
 
-test('allowed and refused calls on every port appear in the audit log', async () => {
+test('calls on the API, gRPC and etcd ports and by controllers appear in the audit log with their status', async () => {
   await addUser('carol');
   const resourceClient = connect(ResourceService, 'carol');
   const read = (namespace: string) =>

@@ -56,7 +56,7 @@ test('a partitioned replica, which may have missed a readmission, soon stops ref
   expect(await refusedAfter(renewEveryMs)).toEqual(['m3']);
 });
 
-test('a replica that starts from old data refuses no peer until it has caught up', async () => {
+test('a replica that starts without a quorum refuses no peer, because its data may be outdated', async () => {
   const { refusedAfter } = await start(false);
   expect([await refusedAfter(0), await refusedAfter(leaseMs)]).toEqual([[], []]);
 });

@@ -177,7 +177,7 @@ const request = { url: '/', method: 'POST', headers: {} } as never;
 const unused = undefined as never;
 const messagesOf = (calls: Promise<void>[]) => Promise.all(calls.map((call) => call.catch(({ message }) => message)));
 
-test("limits each user's exec, attach, port forwarding and log streams per node", async () => {
+test("limits each user's exec streams per node", async () => {
   const { lookUp, end } = stalledLookup();
   const proxy = createStreamingProxy({ findNode: lookUp, agents: unused, nodeLimits: limits });
   const exec = (name: string, node: string) =>

@@ -226,7 +226,7 @@ test('an agent replaces a certificate that is not yet valid by presenting its pr
   await expect.poll(() => validFromMs(files) < Date.now(), { timeout: 20_000 }).toBe(true);
 });
 
-test('a renewal that was requested while the clock was ahead is not repeated forever', async () => {
+test('a renewal request that is dated in the future is ignored', async () => {
   const own = new CertificateRegistry(createMemoryStore().store);
   await own.renewAll(Date.now() + 86_400_000);
   expect(own.renewBeforeMs).toBe(0);

@@ -50,7 +50,7 @@ test("a version that does not support the cluster's feature level refuses to sta
   expect(level.current).toBe(99);
 });
 
-test('upgradeState waits for a new cluster to reach the feature level, but not while a master is known to be older', async () => {
+test('upgradeState waits for a new cluster to reach the feature level, but not if a master reports a lower one', async () => {
   const level = new ClusterLevel(createMemoryStore().store);
   const stateWith = (other: number | undefined, waitMs: number) =>
     upgradeState(knownLevel, { level, askOthers: async () => [other] }, waitMs);

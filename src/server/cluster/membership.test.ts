@@ -37,7 +37,7 @@ function setUp(...first: RaftMember[]) {
   return { membership, registry, changes, rejoined };
 }
 
-test('a member that lost its data is removed and re-added with its new disk only once, and may have a new key', async () => {
+test('a member that lost its data and requests to rejoin twice is removed and re-added once, and its stored key is discarded', async () => {
   const { membership, registry, changes, rejoined } = setUp({
     id: 2,
     name: 'master-2',

@@ -78,7 +78,7 @@ test('nominates a different node for each identical pod', () => {
   expect(places.sort()).toEqual(['a', 'b', 'c']);
 });
 
-test('does not reuse a cached candidate on which higher-priority pods have since been placed', () => {
+test('does not reuse a cached candidate node whose victims would now include a more important pod', () => {
   const nodes = Array.from({ length: 30 }, (_, index) => `node-${index}`);
   const world = new TestCluster(Object.fromEntries(nodes.map((name) => [name, {}])));
   for (const name of nodes) world.running(name, small(`on-${name}`));
@@ -115,7 +115,7 @@ test("at equal cost, preempts in the zone where the victims' workload has more p
 
 const withMemory = (pod: object, memory: string) => ({ ...pod, ...asking('1', memory) });
 
-test('at equal cost and skew, frees memory on the fuller node', () => {
+test('at equal cost and skew, preempts on the node with more requested memory', () => {
   const world = new TestCluster({ a: {}, b: {} });
   world.running('a', withMemory(batch('on-a'), '1Gi'), withMemory(small('light', 10), '1Gi'));
   world.running('b', withMemory(batch('on-b'), '1Gi'), withMemory(small('heavy', 10), '3Gi'));

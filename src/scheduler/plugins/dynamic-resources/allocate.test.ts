@@ -166,7 +166,7 @@ test.each([
   ['NoSchedule', { pool: 'b' }, 'gpu-0'],
   ['NoSchedule', undefined, 'gpu-0'],
   ['None', {}, 'gpu-0'],
-])('with a taint rule of effect %s for %j, a claim gets %s', (effect, selector, device) => {
+])('with a taint rule of effect %s and the device selector %j, a claim gets %s', (effect, selector, device) => {
   const world = { slices: [gpusOf('a', ['x', 'x'])], rules: [taintRule(effect, selector)] };
   expect(firstOf(gpus(1), world)?.devices?.results?.[0]?.device).toBe(device);
 });
@@ -201,7 +201,7 @@ test('a device may select its own nodes or bind to the chosen one, and devices w
   });
 });
 
-test('a pool that lacks a consumed counter is invalid', () => {
+test('a pool is invalid if a device consumes a counter that the pool does not define', () => {
   const slices = withDevices([{ name: 'd', consumesCounters: [{ counterSet: 's', counters: { c: { value: '1' } } }] }]);
   expect(() => firstOf(gpus(1), { slices })).toThrow('invalid resource pools were encountered');
 });

@@ -51,7 +51,7 @@ test("the namespaceSelector of an existing pod's anti-affinity repels pods of th
   expect(world.decide({ namespace: 'dev' })).toBe('a');
 });
 
-test('an empty namespaceSelector matches all namespaces, and namespaces matches the listed ones', () => {
+test('an empty namespaceSelector matches all namespaces, and the namespaces field matches the listed ones', () => {
   const world = new TestCluster({ a: {}, b: {} }).running('b', { namespace: 'other' });
   expect(world.decide({ ...together(term({ namespaceSelector: {} })), labels: {} })).toBe('b');
   expect(world.decide({ ...together(term({ namespaces: ['other'] })), labels: {} })).toBe('b');

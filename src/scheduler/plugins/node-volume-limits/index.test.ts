@@ -47,7 +47,7 @@ test("enforces a node's volume limit for a driver, and counts a shared volume on
   expect(cluster.decide(using('new'))).toContain(full);
 });
 
-test('a driver with preventPodSchedulingIfMissing keeps its pods from nodes without it', () => {
+test('with preventPodSchedulingIfMissing, a pod that uses a CSI driver is placed only on a node that has the driver', () => {
   const decide = (preventPodSchedulingIfMissing: boolean, csiNodes: CSINode[]) => {
     const drivers = [{ metadata: { name: driver }, spec: { preventPodSchedulingIfMissing } }];
     const listed = { claims: [claim('one', 'one')], volumes: [volume('one')], storageClasses: [], drivers, csiNodes };

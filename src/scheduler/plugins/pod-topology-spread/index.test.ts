@@ -24,7 +24,7 @@ test('a domain has at most maxSkew more pods than the emptiest domain', () => {
   expect(world.decide(spread({ maxSkew: 3 }))).not.toBe(refused);
 });
 
-test('a pod that does not match its own selector is not counted', () => {
+test('a new pod that does not match its own selector does not add to the skew', () => {
   const world = new TestCluster(zones()).running('a', {});
   world.cluster.setNode({ ...world.cluster.node('b')!, unschedulable: true });
   expect(world.decide({ ...spread(), labels: { app: 'other' } })).toBe('a');
@@ -72,7 +72,7 @@ test('ScheduleAnyway prefers the domain with fewer matching pods, even if the ot
   for (let i = 0; i < 3; i++) expect(world.place(soft)).toBe('b');
 });
 
-test('pods that the same Services select are spread if no replica controller owns them', () => {
+test('pods that the same Services select are spread, unless a ReplicaSet owns them', () => {
   const zone = (name: string) => ({ labels: { 'topology.kubernetes.io/zone': name } });
   const place = (parts: object, ...selectors: Record<string, string>[]) => {
     const world = new TestCluster({ a: zone('1'), b: zone('1'), c: zone('2') });
@@ -91,7 +91,7 @@ test('pods that the same Services select are spread if no replica controller own
   expect(place(part, { app: 'y' }, {})).not.toBe('c');
 });
 
-test('pods of one controller are spread evenly over zones and nodes without any constraint', () => {
+test('pods of one controller that declare no constraints are spread evenly over zones and nodes', () => {
   const zone = (name: string) => ({ labels: { 'topology.kubernetes.io/zone': name } });
   const world = new TestCluster({ a: zone('1'), b: zone('1'), c: zone('2'), d: zone('2') });
   const nodes = Array.from({ length: 8 }, () => world.place({ owner: 'web' }));
