@@ -134,7 +134,10 @@ class Scheduler {
     const { client, signal } = this.#context;
     const failed = (error: unknown) => {
       if (!signal.aborted)
-        this.#logger.warn({ error: String(error) }, 'could not update a claim; its pod will be retried');
+        this.#logger.warn(
+          { error: String(error) },
+          'could not deallocate or delete a ResourceClaim; its pod will be retried',
+        );
     };
     const record = this.#reports.record.bind(this.#reports);
     if (!(await this.#known.ledBy({ client, wake: () => this.#wake?.(), record, failed }, signal))) return;

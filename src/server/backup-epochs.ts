@@ -123,14 +123,14 @@ function otherEpochsWarning(backups: readonly EpochBackup[], epoch: number, plac
     return (
       `another copy of this cluster has written state backups to ${place}, the newest being ` +
       `${rivals.map(nameWithEpoch).join(' and ')}. This cluster has epoch ${epoch}. Stop the copy's backups and ` +
-      'remove them; until then, restore a backup by its name'
+      'remove them; until then, always name the backup that you restore'
     );
   // A restore raises the revision by at least `revisionBump`, so the names still show that there are several epochs.
   const denied = backups.flatMap((one) => (one.epoch === 'denied' ? one.revision : [])).sort((a, b) => a - b);
   if (denied.some((revision, index) => index > 0 && revision - denied[index - 1]! >= revisionBump))
     return (
-      `${place} holds state backups of several epochs, and the credentials may not read them, so the newest may be ` +
-      "another copy's. Remove the backups of other epochs, or allow reading"
+      `${place} holds state backups of several epochs, and the credentials are not allowed to read them, so the newest may be ` +
+      'from another copy of this cluster. Remove the backups of other epochs, or grant read permission'
     );
   const unread = backups.find((one) => one.epoch === 'unavailable');
   return unread && `the state backup ${unread.name} in ${place} cannot be read, so it does not expire`;

@@ -73,7 +73,7 @@ export function startBackupLoop(
     if (future.length > 0 && !hasWarned)
       logger.warn(
         { backup: future[0]!.name, count: future.length },
-        'ignoring backups that are dated in the future: check the clock, and delete them if it is right',
+        "ignoring backups that are dated in the future: check this master's clock, and delete those backups if the clock is correct",
       );
     hasWarned = future.length > 0;
     return stored.filter((backup) => !future.includes(backup));
@@ -127,7 +127,8 @@ export function startBackupLoop(
     damageProblem = isNewestDamaged ? 'the newest backup is damaged' : undefined;
     const dueMs = lastMs === undefined ? firstDueMs(notBefore, clock.nowMs()) : nextDueMs(schedule, lastMs, lastMs);
     const nextMs = Math.max(dueMs, earliestRetryMs(damaged, lastMs));
-    if (!Number.isFinite(nextMs)) throw new Error(`the schedule "${options.schedule}" names no day that exists`);
+    if (!Number.isFinite(nextMs))
+      throw new Error(`the schedule "${options.schedule}" matches no existing date, so no backup is ever due`);
     status.nextAt = new Date(nextMs).toISOString();
     return nextMs;
   };

@@ -21,6 +21,8 @@ export function addBackupMetrics(
   gauge('last_success_timestamp_seconds', 'When the newest state backup that counts for the schedule was taken.', () =>
     state.lastAt === undefined ? undefined : Date.parse(state.lastAt) / 1000,
   );
-  gauge('failed', 'Whether the last attempt at a state backup failed.', () => Number(state.problem !== undefined));
+  gauge('failed', 'Whether the last attempt at a state backup failed, or the newest backup is damaged.', () =>
+    Number(state.problem !== undefined),
+  );
   gauge('overdue', 'Whether a state backup is over 15 minutes late.', () => Number(isOverdue(state, clock.nowMs())));
 }

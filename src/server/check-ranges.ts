@@ -26,7 +26,7 @@ export function rangeProblem(
     if (master)
       return {
         field,
-        problem: `${range} holds the address of a master, ${master}: choose a range that no machine is in`,
+        problem: `${range} contains the address of a master, ${master}: choose a range that contains no machine's address`,
       };
   }
   const pods = named.find(({ field, range }) => field === 'podCidr' && isIPv4(range.split('/')[0]!))?.range;

@@ -17,7 +17,11 @@ const positive = { type: 'number', min: 1, max: largest } as const;
 const member = {
   id: { ...positive, required: true, meaning: 'Raft member ID. Never reused.' },
   name: { type: 'text', required: true, meaning: 'Name shown in logs, `trimast status` and member lists.' },
-  apiAddress: { type: 'address', required: true, meaning: 'Kubernetes API, for kubectl, load balancers and pods.' },
+  apiAddress: {
+    type: 'address',
+    required: true,
+    meaning: 'Kubernetes API address, for kubectl, load balancers and pods.',
+  },
   grpcAddress: {
     type: 'address',
     required: true,
@@ -28,7 +32,7 @@ const member = {
 } satisfies FieldsOf<MasterMember>;
 
 const bgpPeer = {
-  address: { type: 'text', required: true, meaning: 'IP address of a router that the nodes reach.' },
+  address: { type: 'text', required: true, meaning: "The router's IP address, reachable from the nodes." },
   asn: { ...positive, required: true, meaning: "The router's autonomous system number." },
   port: { type: 'number', min: 1, max: 65_535, default: '179', meaning: "The router's BGP port." },
   holdSeconds: {
@@ -88,7 +92,7 @@ const network = {
   encryption: {
     type: 'text',
     values: ['wireguard', 'none'],
-    default: "each node's last setting, at first `none`",
+    default: "each node's last setting, initially `none`",
     meaning: '[Encryption of pod traffic](../security/pod-traffic.md) between nodes.',
   },
   virtualAddress: {
@@ -185,7 +189,7 @@ export const masterFields = {
   found: {
     type: 'boolean',
     default: 'treated as `true`',
-    meaning: 'Bootstrap a new cluster, once every master in `members` is reachable and has no data.',
+    meaning: 'Bootstrap a new cluster once every master in `members` is reachable and has no data.',
   },
   join: {
     type: 'boolean',
@@ -196,14 +200,18 @@ export const masterFields = {
     ...positive,
     default: 'never: run `trimast recover`',
     meaning:
-      'Recover from this master once all others have been reachable but without data for this long: [risks](../operate/disaster-recovery.md#automatic-recovery).',
+      "If all other masters are reachable but have had no data for this long, rebuild the cluster from this master's data. See the [risks](../operate/disaster-recovery.md#automatic-recovery).",
   },
   identityKeyFile: {
     type: 'path',
     default: '`identity.key` in `dataDir`',
     meaning: 'Identity key of this master, created if missing. Keep it off the data disk.',
   },
-  dataDir: { type: 'path', required: true, meaning: 'Holds the Raft log, snapshots and the last known membership.' },
+  dataDir: {
+    type: 'path',
+    required: true,
+    meaning: 'Directory for the Raft log, snapshots and the last known membership.',
+  },
   listen: {
     type: 'text',
     default: "this master's address and 127.0.0.1; `::` if its address is a host name",
@@ -219,7 +227,7 @@ export const masterFields = {
   tls: {
     type: 'object',
     required: true,
-    meaning: "This master's identity, on all ports and as a client.",
+    meaning: "This master's TLS certificate, used on all ports and as a client.",
     fields: clientTlsFields,
   },
   tlsPolicy: tlsPolicyField,
@@ -238,7 +246,7 @@ export const masterFields = {
     type: 'path',
     exists: true,
     required: true,
-    meaning: 'Signs the tokens of service accounts. The same on all masters.',
+    meaning: 'Key that signs service account tokens. The same on all masters.',
   },
   network: {
     type: 'object',
@@ -275,7 +283,8 @@ export const masterFields = {
     min: 0,
     max: 65_535,
     default: 'any free port',
-    meaning: 'Lets peers detect the exit of this process immediately. Set it if there is a firewall between masters.',
+    meaning:
+      'Port on which other masters detect the exit of this process immediately. Set it if there is a firewall between masters.',
   },
   electionTimeoutMs: {
     type: 'number',
@@ -283,14 +292,14 @@ export const masterFields = {
     max: 10_000,
     default: '150',
     meaning:
-      'A follower starts an election after one to two times this long without a heartbeat. It grows automatically on slow links and disks. Raise it where VMs pause, and use the same value on all masters.',
+      'A follower starts an election after one to two times this long without a heartbeat. The timeout grows automatically on slow links and disks. Raise it where VMs pause, and use the same value on all masters.',
   },
   storeQuotaBytes: {
     type: 'number',
     min: 16 * 2 ** 20,
     max: 2 ** 40,
     meaning:
-      'At this size of the store, history included, creates and large updates are refused; reads, deletions and statuses still work. Default: a quarter of the memory beyond 512 MiB (of the cgroup limit, if there is one), from 32 MiB to 8 GiB. Use the same value on all masters.',
+      'At this size of the store, history included, creates and large updates are refused; reads, deletions and status updates still work. Default: a quarter of the memory (or cgroup limit) beyond 512 MiB, from 32 MiB to 8 GiB. Use the same value on all masters.',
   },
   scrubPauseMs: { ...positive, default: '600000', meaning: 'Interval between checksum scrubs of the local data.' },
   backup: { type: 'object', fields: backup, meaning: 'Scheduled backups, taken by the leader.' },
@@ -329,13 +338,14 @@ export const masterFields = {
         min: 1,
         max: 5_256_000,
         default: '525,600',
-        meaning: 'Certificate lifetime, a year by default. Certificates are renewed after two thirds of it.',
+        meaning:
+          'Certificate lifetime, a year by default. Certificates are renewed after two thirds of their lifetime.',
       },
     } satisfies FieldsOf<NonNullable<MasterConfig['certificates']>>,
   },
   frontProxy: {
     type: 'object',
-    meaning: 'Client identity towards aggregated API servers. If unset, aggregation is off.',
+    meaning: 'Client certificate for aggregated API servers. If unset, aggregation is off.',
     fields: {
       caFile: { type: 'path', exists: true, required: true, meaning: 'Front-proxy CA, PEM.' },
       certFile: { type: 'path', exists: true, required: true, meaning: 'Certificate, PEM.' },

@@ -27,8 +27,10 @@ export async function authorizeAgentCall(authorizer: Authorizer, call: AgentCall
   // for administrators are checked again.
   if (access && access.verb !== 'create') return;
   if ((await authorizer.authorize({ user, ...needed })).allowed) return;
-  const why = access ? 'that needs the verb "create" on nodes/proxy' : 'only cluster administrators may do that';
-  throw new ApiError('Forbidden', `User "${user.name}" cannot use ${path.split('?')[0]} of node "${node}": ${why}`);
+  const why = access
+    ? 'this path requires the verb "create" on nodes/proxy'
+    : 'only cluster administrators may access this path';
+  throw new ApiError('Forbidden', `User "${user.name}" cannot access ${path.split('?')[0]} on node "${node}": ${why}`);
 }
 
 /**

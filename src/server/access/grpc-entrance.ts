@@ -77,7 +77,8 @@ export class GrpcEntrance {
 
   /** @throws ApiError */
   #enter(path: string, peer: Peer | undefined, metadata: grpc.Metadata): EndCall | undefined {
-    if (!peer?.user) throw new ApiError('Unauthorized', 'a client certificate with a common name is required');
+    if (!peer?.user)
+      throw new ApiError('Unauthorized', 'a trusted client certificate with exactly one common name is required');
     const { user, socket } = peer;
     const rule = grpcRules.get(path);
     const call: Call = {

@@ -54,7 +54,8 @@ export function enterMachineRoute(
   { method = '', url: path = '', socket, headers }: IncomingMessage,
 ): EndCall {
   const user = userOf(socket as TLSSocket);
-  if (!user) throw new ApiError('Unauthorized', 'a client certificate with a common name is required');
+  if (!user)
+    throw new ApiError('Unauthorized', 'a trusted client certificate with exactly one common name is required');
   const info = { kind: 'other', verb: method.toLowerCase(), path } as const;
   const call = { user, info, source: socket.remoteAddress, userAgent: headers['user-agent'] };
   return gate.enter(call, machineRule(method, path), socket);

@@ -99,7 +99,7 @@ export class CertificateApi {
       if (!groups.includes(identities.mastersGroup))
         throw new ApiError(
           'Forbidden',
-          `only administrators may make this request: members of ${identities.mastersGroup}`,
+          `only administrators (members of the group ${identities.mastersGroup}) may make this request`,
         );
     };
     switch (`${method} ${path.slice(certificatesPath.length)}`) {
@@ -130,7 +130,7 @@ export class CertificateApi {
 
   async #report({ certificate, kind }: Member, { trusted }: MemberReport): Promise<ReportAnswer> {
     if (!Array.isArray(trusted) || trusted.length > 100 || !trusted.every((one) => typeof one === 'string'))
-      throw new ApiError('BadRequest', 'trusted must be a list of fingerprints');
+      throw new ApiError('BadRequest', 'the field "trusted" must be a list of at most 100 fingerprints');
     const { registry, caFile, days } = this.#options;
     const change = await registry.latestChange();
     const record = recordOf(certificate, kind, trusted, readFileSync(caFile), Date.now());
@@ -205,7 +205,8 @@ export class CertificateApi {
 
   async #ordered(order: AuthorityOrder, running: AuthorityChange | undefined): Promise<AuthorityChange> {
     if (order.action === 'replace') {
-      if (running) throw new ApiError('Conflict', `the CA is being replaced already, in the step "${running.step}"`);
+      if (running)
+        throw new ApiError('Conflict', `a CA rotation is already in progress, in the step "${running.step}"`);
       return this.#begin(order);
     }
     if (!running) throw new ApiError('Conflict', 'no CA rotation is in progress');
@@ -279,7 +280,7 @@ export class CertificateApi {
     if (signing) return signing;
     throw new ApiError(
       'ServiceUnavailable',
-      "this master does not have the cluster's CA key (signing): use another master",
+      'this master has no CA key, because "signing" is not set in its configuration: use another master',
     );
   }
 }
@@ -292,5 +293,8 @@ interface Member {
 function memberOf(certificate: X509Certificate | undefined): Member {
   const kind = certificate && kindOf(certificate);
   if (kind) return { certificate, kind };
-  throw new ApiError('Forbidden', 'only members of the cluster may make this request, with their client certificate');
+  throw new ApiError(
+    'Forbidden',
+    'only members of the cluster may make this request, and they must present their client certificate',
+  );
 }

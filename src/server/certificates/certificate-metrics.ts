@@ -10,7 +10,7 @@ const dayMs = 86_400_000;
  * expiry.
  */
 export function addCertificateMetrics(metrics: MetricsRegistry, registry: CertificateRegistry, caFile: string): void {
-  const help = 'Days until the first certificate of this kind expires.';
+  const help = 'Days until the earliest expiry among the certificates of this kind.';
   metrics.sampled({ name: 'trimast_certificate_days_left', help, type: 'gauge', labels: ['kind'] }, () => {
     const authorities = parseCertificates(readFileSync(caFile));
     const all = [

@@ -78,5 +78,5 @@ export async function readJson(request: IncomingMessage): Promise<unknown> {
   } catch {
     // Invalid JSON is reported below.
   }
-  throw new ApiError('BadRequest', 'the body is not a JSON object');
+  throw new ApiError('BadRequest', 'the request body is not a JSON object');
 }

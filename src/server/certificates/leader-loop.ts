@@ -59,7 +59,10 @@ export class CertificateLoop {
     const next = nextStep(change, Date.now());
     if (next === change || this.#context.signal.aborted) return;
     if (await registry.saveChange(change, next, { fenceTerm: this.#context.term }))
-      logger.info({ from: change.step, to: next.step }, 'CA rotation: all members have completed this step');
+      logger.info(
+        { from: change.step, to: next.step },
+        'the CA rotation advanced, because all members have completed the previous step',
+      );
   }
 
   /** Warns once per certificate that is close to expiry. */
@@ -69,7 +72,10 @@ export class CertificateLoop {
     if (leftMs > (endsMs - beginsMs) * alarmShare || this.#warned.has(key)) return;
     this.#warned.add(key);
     const when = `${leftMs < 0 ? 'has expired' : 'expires'} at ${new Date(endsMs).toISOString()}`;
-    this.#options.onAlarm(name, `the certificate of ${kind} ${name} ${when} and was not renewed: see "trimast certs"`);
+    this.#options.onAlarm(
+      name,
+      `the certificate of ${kind} ${name} ${when} and has not been renewed: see "trimast certs"`,
+    );
   }
 
   /** Updates the `extension-apiserver-authentication` ConfigMap when the CAs have changed. */

@@ -34,7 +34,10 @@ export function renewedIdentity(
   if (kind === 'node' && commonName.startsWith(identities.nodeUserPrefix)) {
     const name = commonName.slice(identities.nodeUserPrefix.length);
     if (!members.hasNode(name))
-      throw new ApiError('Forbidden', `there is no Node "${name}": its certificate is renewed once it has registered`);
+      throw new ApiError(
+        'Forbidden',
+        `there is no Node "${name}": a node can renew its certificate only after it has registered`,
+      );
     return {
       ...present,
       organizations: [identities.nodesGroup],

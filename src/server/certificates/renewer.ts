@@ -95,7 +95,7 @@ export class CertificateRenewer {
     if (change.step === 'trust') return;
     if (!signs()) {
       writeDurably(signing.files.keyFile, readFileSync(nextKey, 'utf8'), 0o600);
-      logger.info({ authority: change.signer }, 'this master signs with the new CA');
+      logger.info({ authority: change.signer }, 'this master now signs with the new CA');
     }
     if (change.step !== 'done') return;
     for (const one of [change.signer, ...change.previous]) rmSync(nextKeyFile(signing, one), { force: true });
@@ -108,7 +108,7 @@ export class CertificateRenewer {
   #stuck({ step }: AuthorityChange, { message: reason }: Error): void {
     this.#options.logger[step === 'done' ? 'debug' : 'warn'](
       { step, reason },
-      'this master cannot follow the CA rotation',
+      'this master could not apply the current step of the CA rotation',
     );
   }
 

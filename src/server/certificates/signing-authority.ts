@@ -46,7 +46,7 @@ export class SigningAuthority {
     if (this.#certificate?.signature !== signature) {
       const key = createPrivateKey(readFileSync(this.files.keyFile));
       const found = parseCertificates(readFileSync(this.files.certFile)).find((one) => one.checkPrivateKey(key));
-      if (!found) throw new Error(`no certificate in ${this.files.certFile} belongs to the key ${this.files.keyFile}`);
+      if (!found) throw new Error(`no certificate in ${this.files.certFile} matches the key ${this.files.keyFile}`);
       this.#certificate = { signature, certificate: found };
     }
     return this.#certificate.certificate;

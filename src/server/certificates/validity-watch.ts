@@ -47,7 +47,7 @@ export async function reissueInvalid(config: Config, logger: Logger): Promise<vo
     if (!(await reissue(files, ca, lifeDays(config)))) continue;
     logger.warn(
       { certificate: files.certFile },
-      'reissued a certificate that was not valid at this time; check the clock',
+      'reissued a certificate that had expired or was not yet valid; check the clock',
     );
     refreshAdminKubeconfig(tls);
   }

@@ -94,7 +94,8 @@ export async function keepAnnouncing(options: AnnounceOptions): Promise<void> {
         const { code, details: reason = (error as Error).message } = error as Partial<grpc.ServiceError>;
         if (code === grpc.status.DATA_LOSS) return onOutdated(reason);
         // Only repeated failures are logged, because a starting cluster briefly has no leader.
-        if (++failures % failuresPerWarning === 0) logger.warn({ reason }, 'this master could not announce itself');
+        if (++failures % failuresPerWarning === 0)
+          logger.warn({ reason }, "could not announce this master's addresses to the cluster; retrying");
       }
     }
     await new Promise((resolve) => setTimeout(resolve, checkMs).unref());

@@ -31,8 +31,8 @@ export function explainMismatch(dataDir: string, found: string, wanted: ClusterI
     return `the data in ${dataDir} belongs to cluster "${clusterId}", not to "${ours.clusterId}": check dataDir in the configuration`;
   if (epoch < ours.epoch)
     return (
-      `the data in ${dataDir} is of epoch ${epoch}, but the cluster was recovered or restored since and is in epoch ${ours.epoch}: ` +
-      'this data must not be used again. Move the directory away and restart this master, which is then rebuilt from the others'
+      `the data in ${dataDir} is from epoch ${epoch}, but the cluster has since been recovered or restored and is in epoch ${ours.epoch}: ` +
+      'this data must not be used again. Move the directory away and restart this master, which then gets its data from the other masters'
     );
-  return `the data in ${dataDir} is of epoch ${epoch}, the configuration says ${ours.epoch}: use the configuration that was written at the recovery`;
+  return `the data in ${dataDir} is from epoch ${epoch}, but the configuration has epoch ${ours.epoch}: use the configuration that was written when the cluster was recovered or restored`;
 }

@@ -56,7 +56,10 @@ export function addClusterService(server: grpc.Server, options: ClusterServiceOp
       requireOperator(call);
       requireServing(refusal);
       if (snapshots >= maxSnapshots)
-        throw new ClusterCallError(grpc.status.RESOURCE_EXHAUSTED, `${snapshots} snapshots are being read already`);
+        throw new ClusterCallError(
+          grpc.status.RESOURCE_EXHAUSTED,
+          `this master is already sending ${snapshots} snapshots, which is the limit: try again later`,
+        );
       snapshots++;
       try {
         await sendSnapshot(call as unknown as grpc.ServerWritableStream<unknown, object>, snapshotSource);
@@ -67,7 +70,7 @@ export function addClusterService(server: grpc.Server, options: ClusterServiceOp
     run().then(
       () => call.end(),
       (error: unknown) => {
-        logger.warn({ reason: (error as Error).message }, 'a snapshot was not sent');
+        logger.warn({ reason: (error as Error).message }, 'could not send a snapshot');
         call.emit('error', toServiceError(error));
       },
     );
@@ -117,7 +120,8 @@ export function addClusterService(server: grpc.Server, options: ClusterServiceOp
     }),
     announce: unary(async (call) => {
       const record = call.request.record && fromWire(call.request.record);
-      if (!record) throw new ClusterCallError(grpc.status.INVALID_ARGUMENT, 'the record is missing');
+      if (!record)
+        throw new ClusterCallError(grpc.status.INVALID_ARGUMENT, 'the announcement contains no member record');
       requireSelf(call, record.name);
       const { lastIndex, lastTerm } = call.request;
       await membership.announce(record, { lastIndex: Number(lastIndex), lastTerm: Number(lastTerm) });
@@ -182,7 +186,7 @@ function restartOrRefuse(restart: () => void): void {
 function requireServing(refusal: () => string | undefined): void {
   const reason = refusal();
   if (reason !== undefined)
-    throw new ClusterCallError(grpc.status.UNAVAILABLE, `this master does not serve: ${reason}`);
+    throw new ClusterCallError(grpc.status.UNAVAILABLE, `this master is not serving: ${reason}`);
 }
 
 /**
@@ -207,7 +211,7 @@ function requireSelf(call: Caller, name: string | undefined): void {
   throw new ClusterCallError(
     grpc.status.PERMISSION_DENIED,
     name === undefined
-      ? `"${commonName}" acts for a master that the cluster does not know: add that master with "trimast member add"`
+      ? `"${commonName}" made a request for a master that the cluster does not know: add that master with "trimast member add"`
       : `"${commonName}" may not act for master ${name}`,
   );
 }

@@ -129,6 +129,6 @@ function saveCopy(file: string, members: readonly DirectoryMember[], logger: Log
   try {
     replaceFileSync(file, `${JSON.stringify(members, undefined, 2)}\n`, 0o644);
   } catch (error) {
-    logger.warn({ reason: (error as Error).message }, 'the copy of the list of members could not be written');
+    logger.warn({ reason: (error as Error).message }, 'could not save the member list to disk');
   }
 }

@@ -42,7 +42,7 @@ export function refuseAnnouncement(announced: MemberRecord, known: MemberRecord 
   const { publicKey, signature, sequence, name, id } = announced;
   const bytes = (text: string) => Buffer.from(text, 'base64');
   if (!verifySignature(bytes(publicKey), signedText(announced), bytes(signature)))
-    return `the announcement of ${name} is not signed with the key that it names`;
+    return `the announcement of ${name} is not signed with the identity key that it contains`;
   if (!known) return undefined;
   if (known.name !== name) return `member ${id} is ${known.name}, not ${name}`;
   if (known.publicKey !== '' && known.publicKey !== publicKey) {

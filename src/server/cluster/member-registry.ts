@@ -46,7 +46,7 @@ export class MemberRegistry {
       compare: [{ key, target: 'modRevision', operator: '=', operand: known?.modRevision ?? 0 }],
       success: [{ type: 'put', key, value: Buffer.from(JSON.stringify(record)) }],
     });
-    if (!succeeded) throw new RefusedError(`the record of ${record.name} was changed at the same time: try again`);
+    if (!succeeded) throw new RefusedError(`the member record of ${record.name} was changed concurrently: try again`);
   }
 
   async remove(id: number): Promise<void> {

@@ -51,7 +51,10 @@ export function createMembership(
   const readmit = async (record: MemberRecord, disk: string): Promise<void> => {
     checkRecord(record);
     await raft.changeMembership({ type: 'remove', id: record.id, lost: { address: record.raftAddress } }, options);
-    logger.info({ member: record.name, to: record.raftAddress }, 'a member has moved while it was rebuilt');
+    logger.info(
+      { member: record.name, to: record.raftAddress },
+      'a member has changed its Raft address while it was being rebuilt',
+    );
     await enter(record);
     await raft.changeMembership({ type: 'add-learner', member: { ...peer(record), disk }, promote: true }, options);
   };
@@ -62,7 +65,7 @@ export function createMembership(
       switch (change.case) {
         case 'addLearner': {
           const record = fromWire(change.value);
-          if (find(record.id)) throw refused(`${record.name} (member ${record.id}) is a member already`);
+          if (find(record.id)) throw refused(`${record.name} (member ${record.id}) is already a member`);
           await enter(record);
           return add(record);
         }
@@ -77,7 +80,7 @@ export function createMembership(
         }
         case 'replace': {
           const { id, by } = change.value;
-          if (!by) throw refused('the replacement is missing');
+          if (!by) throw refused('the request does not specify the replacement member');
           const record = fromWire(by);
           await beforeRemoval(Number(id));
           await enter(record);
@@ -85,7 +88,7 @@ export function createMembership(
           return registry.remove(Number(id));
         }
         default:
-          throw new ClusterCallError(grpc.status.INVALID_ARGUMENT, 'the change is missing');
+          throw new ClusterCallError(grpc.status.INVALID_ARGUMENT, 'the request does not specify a membership change');
       }
     },
 
@@ -97,7 +100,10 @@ export function createMembership(
       const reason = refuseAnnouncement(record, registry.get(record.id));
       if (reason !== undefined) throw refused(reason);
       if (member.address !== record.raftAddress) {
-        logger.info({ member: record.name, from: member.address, to: record.raftAddress }, 'a member has moved');
+        logger.info(
+          { member: record.name, from: member.address, to: record.raftAddress },
+          'a member has changed its Raft address',
+        );
         // Omits a term of 0, which means that the member runs an earlier version that does not send it.
         const moved = logEnd && { moved: logEnd.lastTerm === 0 ? { lastIndex: logEnd.lastIndex } : logEnd };
         const { id, raftAddress: address } = record;
@@ -139,9 +145,12 @@ export function createMembership(
 }
 
 function checkRecord(record: MemberRecord): void {
-  if (!Number.isSafeInteger(record.id) || record.id < 1) throw refused(`"${record.id}" is not a valid member ID`);
+  if (!Number.isSafeInteger(record.id) || record.id < 1)
+    throw refused(`"${record.id}" is not a valid member ID: it must be a whole number above 0`);
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/.test(record.name))
-    throw refused(`"${record.name}" is not a valid member name`);
+    throw refused(
+      `"${record.name}" is not a valid member name: use up to 63 letters, digits, ".", "_" and "-", starting with a letter or digit`,
+    );
   for (const field of ['apiAddress', 'grpcAddress', 'raftAddress'] as const)
     if (!addressPattern.test(record[field]))
       throw refused(`${field} "${record[field]}" of ${record.name} is not a host:port address`);

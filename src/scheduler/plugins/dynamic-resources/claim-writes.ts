@@ -107,7 +107,7 @@ export async function deleteExtendedClaims(
   claims: readonly ResourceClaim[],
 ): Promise<void> {
   const { spec } = await client.get<Pod>(resources.pods, parseKey(pod.key));
-  if (spec?.nodeName) throw new ApiError('Conflict', `pod ${pod.key} got bound in the meantime`);
+  if (spec?.nodeName) throw new ApiError('Conflict', `pod ${pod.key} was bound to a node in the meantime`);
   const remove = async (claim: ResourceClaim) => {
     const { uid, finalizers = [] } = claim.metadata!;
     const metadata = { uid, finalizers: finalizers.filter((one) => one !== allocationFinalizer) };

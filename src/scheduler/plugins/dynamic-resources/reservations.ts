@@ -135,7 +135,7 @@ export class Reservations {
   async #nameExtended(pod: PodInfo, { claims, extended }: Reservation): Promise<void> {
     if (!extended) return;
     const { initContainers = [], containers } = this.#binder.podOf(pod.key)?.spec ?? {};
-    if (!containers) throw new Error('the pod is gone');
+    if (!containers) throw new Error('the pod no longer exists');
     const names = [...initContainers, ...containers].map(({ name }) => name);
     await writeExtendedStatus(this.#binder.client, pod, {
       resourceClaimName: claims.at(-1)!.metadata!.name!,

@@ -188,7 +188,7 @@ export class KnownVolumes implements VolumeView {
         else if (givenUp) end(new Error(`provisioning failed for PVC "${givenUp.metadata?.name}"`));
       };
       const cancel = this.#clock.setTimer(timeoutMs, () =>
-        end(new Error(`timed out waiting for the volumes of ${missing().join(', ')}`)),
+        end(new Error(`timed out waiting for these PersistentVolumeClaims to be bound: ${missing().join(', ')}`)),
       );
       this.#waiting.add(look);
     });
