@@ -78,7 +78,7 @@ test('a master with data from before the recovery refuses to start, and the clus
   rmSync(data('master-2'), { recursive: true });
   cpSync(saved, data('master-2'), { recursive: true });
   const refused = await cluster.trimast('start', 'master-2');
-  expect(refused.stderr).toContain('is of epoch 1, but the cluster was recovered or restored since');
+  expect(refused.stderr).toContain('is from epoch 1, but the cluster has since been recovered or restored');
 
   await cluster.must('kill', 'all-masters');
   for (const master of ['master-2', 'master-3']) rmSync(data(master), { recursive: true });

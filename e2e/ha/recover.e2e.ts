@@ -65,7 +65,9 @@ test('a master with a disk from before the recovery refuses to start, and rejoin
   cpSync(saved, data('master-2'), { recursive: true });
   const refused = await cluster.trimast('start', 'master-2');
   expect(refused.code).toBe(1);
-  expect(refused.stderr).toContain('is of epoch 1, but the cluster was recovered or restored since and is in epoch 2');
+  expect(refused.stderr).toContain(
+    'is from epoch 1, but the cluster has since been recovered or restored and is in epoch 2',
+  );
   // Follows the error's advice and removes the directory. The master is then rebuilt from its peers.
   rmSync(data('master-2'), { recursive: true });
   await cluster.up();

@@ -16,7 +16,7 @@ function podWith(wishes: Partial<PodSpec>, labels: Record<string, string>, nodeN
 const asText = (value: unknown) => JSON.parse(JSON.stringify(value));
 
 it.each<[string, Partial<PodSpec>]>([
-  ['no wishes', {}],
+  ['no placement rules', {}],
   ['spread', { topologySpreadConstraints: [spread] }],
   ['spread by its own labels', { topologySpreadConstraints: [{ ...spread, matchLabelKeys: [zone] }] }],
   ['affinity', { affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } }],

@@ -52,7 +52,7 @@ test.each<[Partial<MasterConfig>, string]>([
     network({ podCidr: '10.128.0.0/16,fd00:1::/48', serviceCidr: '10.96.0.0/16,fd00:1:0:5::/112' }),
     'serviceCidr fd00:1:0:5::/112 overlaps podCidr fd00:1::/48',
   ],
-  [network({ podCidr: '10.0.0.0/20' }), 'podCidr 10.0.0.0/20 holds the address of a master, 10.0.0.1'],
+  [network({ podCidr: '10.0.0.0/20' }), 'podCidr 10.0.0.0/20 contains the address of a master, 10.0.0.1'],
   [
     { apiServer: { mutatingAdmissionPolicies: 'yes' as never } },
     'f.json: apiServer: mutatingAdmissionPolicies must be true or false, but is "yes"',

@@ -85,7 +85,11 @@ describe('setup problems are reported in one line', () => {
     ['ports in use', portsProblem('10.0.0.11', [2379, 6443]), /ports 2379, 6443 of 10\.0\.0\.11 are in use.*ss -ltnp/],
     ['an invalid range', net({ podCidr: '10.128.0.0' }), /--pod-cidr.*not a CIDR range such as/],
     ['ranges that overlap', net({ serviceCidr: '10.128.4.0/24' }), /--service-cidr.*overlaps/],
-    ["a range that contains the machine's address", net({ podCidr: '10.0.0.0/16' }), /--pod-cidr.*holds the address/],
+    [
+      "a range that contains the machine's address",
+      net({ podCidr: '10.0.0.0/16' }),
+      /--pod-cidr.*contains the address/,
+    ],
     [
       'a range that is in use',
       net({ podCidr: '172.17.0.0/16' }, ['172.17.0.0/16']),

@@ -263,7 +263,7 @@ test('masters with separate directories share the new CA key, and all members fo
   await look();
   const [old] = fingerprintsOf(readFileSync(other.caFile));
   await order({ action: 'replace' });
-  await expect(order({ action: 'replace' })).rejects.toThrow('being replaced already');
+  await expect(order({ action: 'replace' })).rejects.toThrow('already in progress');
   expect(waiting()).toEqual(everybody);
   const trusted = [old!];
   expect(await ask<ReportAnswer>(worker, '/report', { trusted })).toMatchObject({ drop: [], renew: false });

@@ -71,7 +71,7 @@ export class CertificateLoop {
     const key = `${name} ${endsMs}`;
     if (leftMs > (endsMs - beginsMs) * alarmShare || this.#warned.has(key)) return;
     this.#warned.add(key);
-    const when = `${leftMs < 0 ? 'has expired' : 'expires'} at ${new Date(endsMs).toISOString()}`;
+    const when = `${leftMs < 0 ? 'expired' : 'expires'} at ${new Date(endsMs).toISOString()}`;
     this.#options.onAlarm(
       name,
       `the certificate of ${kind} ${name} ${when} and has not been renewed: see "trimast certs"`,
