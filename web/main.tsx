@@ -55,7 +55,7 @@ async function untilAnswered(ask: () => Promise<void>): Promise<void> {
   problem.value = '';
 }
 
-/** A user who cannot see all namespaces starts in their first one. */
+/** A user who cannot list namespaces starts in the first namespace in which that user has a role. */
 function showOwnNamespace(): void {
   const current = route.value;
   const [first] = namespaces.value;

@@ -1,6 +1,6 @@
 /**
  * Merges a Kubernetes release into the schemas that Trimast already serves. Types and fields that upstream removed are
- * kept, because stored objects and released gRPC clients still have them. It has no side effects.
+ * kept, because stored objects and released gRPC clients still have them. This module has no side effects.
  */
 import type { Generated } from './files.ts';
 import type { Messages } from './read-messages.ts';

@@ -1,6 +1,7 @@
 /**
- * The protobuf messages of a release, from the struct declarations of its Go API modules. Only facts are taken: field
- * numbers, JSON names, wire types, and whether a field is a pointer, so that an explicit zero differs from absence.
+ * Reads the protobuf messages of a Kubernetes release from the struct declarations of its Go API modules: field
+ * numbers, JSON names, wire types, feature gates, and whether a field is a pointer, for which an explicit zero differs
+ * from absence.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,7 +1,4 @@
-/**
- * The schemas of a release, from its OpenAPI v3 documents. Only facts are taken: names, types, formats, defaults,
- * required fields, list types and keys, patch strategies and group-version-kinds. Descriptions are dropped.
- */
+/** Reads the schemas of a Kubernetes release from its OpenAPI v3 documents, without their descriptions. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Release } from './release.ts';

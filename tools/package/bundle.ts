@@ -50,8 +50,8 @@ export async function bundleProgram(folder: string, version?: string): Promise<v
 }
 
 /**
- * `whole` collects the modules that must become self-contained files. Such a module is bundled into one file; other
- * inputs are split into chunks.
+ * Bundles `input`. `whole` collects the modules that must become self-contained files: each of them is bundled into one
+ * file, while other inputs are split into chunks.
  */
 async function bundle(input: string[], whole: Set<string>): Promise<OutputChunk[]> {
   const isWhole = whole.has(input[0]!);
@@ -60,7 +60,7 @@ async function bundle(input: string[], whole: Set<string>): Promise<OutputChunk[
     input,
     platform: 'node',
     external: [leftOut, /^rolldown$/, /^\.\/[\w-]+\.mjs$/],
-    // All bundles are in one directory, regardless of the directory of the importing module.
+    // Leaves relative external imports unchanged, because all bundles end up in one directory.
     makeAbsoluteExternalsRelative: false,
     plugins: [
       {

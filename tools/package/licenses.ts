@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** `modules`: paths of the files that were bundled. */
+/** Returns the license texts of the npm packages that contain `modules`, the paths of the bundled files. */
 export function collectLicenses(modules: readonly string[]): string {
   const folders = new Set(modules.map(packageFolder).filter((folder) => folder !== undefined));
   return [...folders].sort().map(licenseOf).join('\n');

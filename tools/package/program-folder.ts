@@ -51,7 +51,7 @@ export async function makeProgramFolder(folder: string, architecture: Architectu
   checkSymbolVersions(readFileSync(program), 'Node.js');
   cpSync(join(node, 'LICENSE'), join(folder, 'node/LICENSE'));
   rmSync(join(folder, 'node/package'), { recursive: true, force: true });
-  // Some messages name pages of the manual.
+  // Includes the manual, because some of the program's messages refer to its pages.
   const manual = ['README.md', 'CHANGELOG.md', 'docs'];
   for (const file of ['trimast', 'LICENSE', ...manual, 'examples/hello.yaml', 'examples/systemd']) {
     cpSync(join(repository, file), join(folder, file), { recursive: true });

@@ -1,4 +1,7 @@
-/** The symbol versions that a 64-bit little-endian ELF file needs, compared with those of RHEL 9, our oldest system. */
+/**
+ * Compares the symbol versions that a 64-bit little-endian ELF file needs with those of RHEL 9, the oldest supported
+ * system.
+ */
 
 /** The highest version of each family that RHEL 9 has. */
 const baseline: Readonly<Record<string, string>> = {

@@ -28,9 +28,9 @@ const statefulDirectories = /^(sim|fuzz|web|src\/(store|lib|raft(?!\/core\/)))\/
 const effects = /\b(async|await|Promise|vi|process|globalThis|setTimeout|setInterval)\b|metrics|testing\/objects/;
 
 /**
- * Whether a unit test file may share its process and loaded modules with others. It must be synchronous, so that it
- * leaves nothing running, and must not touch mocks, globals, the metrics registry or the counter that names
- * test objects.
+ * Whether a unit test file may share its process and loaded modules with others. The file must be outside
+ * `statefulDirectories` and synchronous, so that it leaves nothing running. It must not touch mocks, globals, the
+ * metrics registry or the counter that names test objects.
  */
 export function isPure(file: string, source: string): boolean {
   return !statefulDirectories.test(file) && !effects.test(source);

@@ -1,7 +1,7 @@
 /**
- * Installs the programs that only tests need, and names them in this process's environment. Debian packages go into
- * the system, which needs root. Pinned versions from conda-forge and PyPI go into node_modules/.cache. A failed
- * installation is printed; the tests that need the program then fail or appear as unexpected skips.
+ * Installs the programs that only tests need, and adds their paths to this process's environment. Debian packages are
+ * installed system-wide, which needs root. Pinned versions from conda-forge and PyPI go into node_modules/.cache. A
+ * failed installation is printed; the tests that need the program then fail or appear as unexpected skips.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
@@ -42,7 +42,7 @@ const fullTools: readonly DebianTool[] = [
 const helmVersion = '3.19.0';
 const grpcVersion = '1.76.0';
 const seaweedVersion = '4.18';
-/** Volume backups are tested with this version and with Debian's older one, which is on PATH. */
+/** Volume backups are tested with this version of restic and with Debian's older one, which is on PATH. */
 const newResticVersion = '0.18.1';
 
 const policyFile = '/usr/sbin/policy-rc.d';

@@ -58,7 +58,7 @@ export interface Certificates {
   readonly nowMs: number;
   readonly authorities: readonly (Certificate & { readonly signs: boolean })[];
   readonly members: readonly (Certificate & { readonly kind: string })[];
-  /** The members whose certificates are unknown. */
+  /** The names of the cluster members whose certificates the master does not know. */
   readonly unknown: readonly string[];
   readonly change?: { readonly step: string; readonly waitingFor: readonly string[] };
 }

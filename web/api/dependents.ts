@@ -25,7 +25,8 @@ const maxOwned = 5_000;
 const ignored = new Set(['events', 'events.events.k8s.io', 'pods.metrics.k8s.io']);
 
 /**
- * Counts only the objects that this user may list.
+ * Counts the dependents that this user may list. For a cluster-scoped object, only the contents of a Namespace and the
+ * custom resources of a CRD are found.
  *
  * @throws Failure if listing a kind fails
  */

@@ -5,7 +5,10 @@ import { findSession, session } from './session.ts';
 
 const path = '/ui/issuers';
 const sessionPath = '/ui/session';
-/** A localStorage key that is set while this browser has a renewable session. Without it, no renewal is attempted. */
+/**
+ * A localStorage key that is set while this browser has a renewable session. If the key is absent, no renewal is
+ * attempted.
+ */
 const renewableKey = 'trimast-renewable';
 const placeKey = 'trimast-place';
 /** The retry delay after a transient failure. */

@@ -86,7 +86,7 @@ export class LiveTable {
 
   /** Lists and watches until an error or an abort. The promise never resolves. */
   async #follow(signal: AbortSignal): Promise<void> {
-    /** The keys that watch events have changed. Their rows in the remaining pages are outdated. */
+    /** The keys of the objects that watch events have changed. Their rows in the remaining pages are outdated. */
     const changed = new Set<string>();
     const first = await this.#page(signal, firstPageRows);
     const rows = this.#begin(first);

@@ -13,7 +13,7 @@ export const replicasOf = ({ spec }: KubernetesObject): number | undefined => Ob
 /**
  * Scales the object at `path` to `replicas`.
  *
- * @throws Error if its replica count differs from that in `seen`, or Failure if the server rejects the request
+ * @throws Error if its replica count or UID differs from that in `seen`, or Failure if the server rejects the request
  */
 export async function scaleFrom(
   path: string,

@@ -9,7 +9,10 @@ export function selectedRows(rows: readonly Row[], uids: ReadonlySet<string>): R
   return uids.size === 0 ? [] : rows.filter(({ uid }) => uid !== undefined && uids.has(uid));
 }
 
-/** Selects or deselects `rows[from]` to `rows[to]`, in either order, and forgets rows that are not listed. */
+/**
+ * Selects or deselects `rows[from]` to `rows[to]`, in either order, up to `maxSelected`. UIDs that are not in `rows`
+ * are dropped.
+ */
 export function withRange(
   rows: readonly Row[],
   uids: ReadonlySet<string>,

@@ -31,8 +31,8 @@ export function diffLines(before: string, after: string): DiffLine[] {
 }
 
 /**
- * Diffs by longest common subsequence. `lengths[i * width + j]` is its length for `from` from line i and `to` from line
- * j on.
+ * Diffs by longest common subsequence (LCS). `lengths[i * width + j]` is the length of the LCS of `from.slice(i)` and
+ * `to.slice(j)`.
  */
 function compare(from: readonly string[], to: readonly string[]): DiffLine[] {
   const removed = (text: string): DiffLine => ({ type: 'removed', text });

@@ -31,8 +31,8 @@ export function propose(change: OwnChange, current: KubernetesObject, winner: Si
 }
 
 /**
- * Removes the fields that controllers and the server write. A resourceVersion is not a user's change, and the server
- * would reject an old one.
+ * Removes `status`, `managedFields`, `generation` and `resourceVersion`, which controllers and the server write. The
+ * server would also reject an old resourceVersion.
  */
 export function editable({ status: _, ...object }: KubernetesObject): KubernetesObject {
   const { managedFields, resourceVersion, generation, ...metadata } = object.metadata as ServersMetadata;

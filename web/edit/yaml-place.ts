@@ -1,4 +1,7 @@
-/** Finds the caret's position in an object. It uses only indentation, because the text may not be valid YAML yet. */
+/**
+ * Finds the path of the field at the caret in a YAML document. It uses only indentation, because the text may not be
+ * valid YAML yet.
+ */
 
 export interface Place {
   readonly apiVersion: string;

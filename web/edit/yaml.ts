@@ -1,5 +1,6 @@
 /**
- * Converts objects to and from editable YAML. It is loaded on demand, because the parser is larger than the first page.
+ * Converts objects to and from editable YAML. This module is loaded on demand, because the parser is larger than the
+ * dashboard's initial bundle.
  */
 import { readDocuments, writeYaml, type YamlDocument } from '../../src/lib/yaml/index.ts';
 import type { Cause } from '../api/call.ts';

@@ -1,6 +1,6 @@
 /**
- * The API requests that the first view needs. Their responses are embedded in the page, so the browser does not repeat
- * them.
+ * The API requests that the first view (the server-rendered overview page) needs. Their responses are embedded in the
+ * page, so the browser does not repeat them.
  */
 import { glancePath, mastersPath, maySeeMasters } from '../api/cluster.ts';
 import { type Discovery, discoveryAccept, discoveryPaths, learnKinds } from '../api/kinds.ts';

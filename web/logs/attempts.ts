@@ -60,7 +60,10 @@ export function containersOf({ metadata, spec = {} }: Pod): readonly string[] {
   return chosen && names.includes(chosen) ? [chosen, ...names.filter((name) => name !== chosen)] : names;
 }
 
-/** Returns the first container, or the init container that keeps it from starting. */
+/**
+ * Returns the default container. If that has not started in any pod, returns the last init container that has started,
+ * if there is one.
+ */
 export function defaultContainer(pods: readonly Pod[]): string {
   const [first = ''] = pods.flatMap(containersOf);
   if (pods.some((pod) => attemptOf(pod, first))) return first;

@@ -2,7 +2,10 @@ import { kindById } from '../api/kinds.ts';
 import { namespaces, seesAll } from '../api/namespaces.ts';
 import { go, listOf, route } from '../route.ts';
 
-/** Switches the namespace and stays on the same kind of page. */
+/**
+ * Switches the namespace. An object's page changes to the list of its kind, or to the list of pods if the kind is
+ * cluster-scoped. Other pages stay open.
+ */
 export function NamespaceChoice() {
   const current = route.value;
   const { namespace } = current;

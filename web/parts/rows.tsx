@@ -83,7 +83,7 @@ export function Rows(props: RowsProps) {
   const mark = Math.min(marked.value, rows.length - 1);
 
   function onKeyDown(event: KeyboardEvent): void {
-    // Ignore keys pressed on headings and links, which handle them themselves.
+    // Ignore keys that are pressed on a heading or link, because those elements handle their own keys.
     if (event.target !== event.currentTarget) return;
     const page = Math.max(1, Math.floor(height.value / rowHeight) - 1);
     const steps: Record<string, number> = {

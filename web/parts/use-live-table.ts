@@ -2,8 +2,8 @@ import { useLayoutEffect, useMemo } from 'preact/hooks';
 import { LiveTable, type Source } from '../api/live-table.ts';
 
 /**
- * Returns a table that is live while the component is mounted, and restarts when the source changes. `accepts` must not
- * change.
+ * Returns a table that is live while the component is mounted, and restarts when the path or a selector changes.
+ * `source.accepts` must not change.
  */
 export function useLiveTable(source: Source): LiveTable {
   const { path, labelSelector, fieldSelector } = source;
