@@ -20,7 +20,7 @@ beforeAll(() => {
 
 afterAll(() => rmSync(work, { recursive: true }));
 
-test('the package holds the sources, and nothing that only developers need', () => {
+test('the package holds the sources, without tests, test data or development tools', () => {
   const paths = files.map((path) => path.replace('package/', ''));
   const folders = new Set(paths.map((path) => path.split('/')[0]));
   expect([...folders].sort()).toEqual([

@@ -14,13 +14,13 @@ test.each([
   ['b.test.ts', /Go/, true, false, '2 passed, 1 failed, 0 skipped'],
   ['b.test.ts', /Go/, false, true, '2 passed, 0 failed, 1 skipped'],
 ])(
-  'checks a skipped test against an allowed skip for file %s and test %s, with strict set to %s',
+  'with an allowed skip for file %s and test %s, and strict set to %s, a run with a skipped test gets the expected verdict and counts',
   (file, name, strict, ok, counts) => {
     expect(summarize([result], [{ file, test: name, reason: 'no compiler' }], strict)).toMatchObject({ ok, counts });
   },
 );
 
-test('a failed hook counts once, however many tests it skips', () => {
+test("a failure in a file counts once, and that file's skipped test does not count as failed", () => {
   const summary = summarize([{ ...result, failures: ['no cluster'] }], [], true);
   expect(summary).toMatchObject({ ok: false, counts: '2 passed, 1 failed, 1 skipped' });
   expect(summary.details).toContain('no cluster');

@@ -20,7 +20,7 @@ test('hidden and recreated objects are not part of the selection', () => {
   expect(selectedRows([row('a', 'new'), row('b')], new Set(['a', 'b', 'c']))).toEqual([row('b')]);
 });
 
-test('each request is bound to one object by name and UID', () => {
+test("a cordon or delete request is bound to one object by its UID, and needs the object's name", () => {
   const kind = { id: 'nodes', kind: 'Node', group: '', version: 'v1', resource: 'nodes', namespaced: false } as Kind;
   const [cordon, , remove] = bulkActionsOf(kind);
   expect(changeOf(cordon!, kind, row('n1', 'u1'), 0)).toMatchObject({

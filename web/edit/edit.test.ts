@@ -50,7 +50,7 @@ test('merge keeps concurrent changes to different fields, also within one list',
   expect(value).toEqual(expected);
 });
 
-test('merge keeps my value if both change the same field, and reports the conflict', () => {
+test("merge keeps the user's value if both sides change the same field, and reports the conflict", () => {
   const { value, conflicts } = merge(web('shop:1'), web('shop:2'), web('shop:3'));
   expect(value).toEqual(web('shop:2'));
   const field = 'spec.template.containers.main.image';

@@ -9,7 +9,7 @@ const entry = (data: Record<string, string>, key: string) => entriesOf(map(data)
 const conflictsOf = (drafts: Parameters<typeof changeOfDrafts>[2], now: ReturnType<typeof map>) =>
   propose(changeOfDrafts(now, false, drafts), now).conflicts.map(({ field }) => field);
 
-test('a key that changed after the first keystroke is a conflict, also after further typing and a reload', () => {
+test("a key that someone else changed after the user's first edit is a conflict, also after further edits and a reload", () => {
   const first = withDraft([], 'a', { text: 'm' }, entry({ a: '1' }, 'a'));
   const theirs = { a: '2', b: 'new' };
   const drafts = JSON.parse(JSON.stringify(withDraft(first, 'a', { text: 'mine' }, entry(theirs, 'a'))));
@@ -20,7 +20,7 @@ test('a key that changed after the first keystroke is a conflict, also after fur
   expect(propose(change, map(theirs), 'theirs').patch).toEqual([]);
 });
 
-test('added and removed keys conflict too; changes of other keys do not', () => {
+test('adding or removing a key conflicts with a concurrent change of that key, and adding one does not conflict with another new key', () => {
   const added = withDraft([], 'b', { text: 'mine' }, undefined);
   expect(conflictsOf(added, map({ b: 'theirs' }))).toEqual(['data.b']);
   expect(conflictsOf(added, map({ c: 'theirs' }))).toEqual([]);

@@ -105,7 +105,7 @@ test("a field error is shown at the field's line, or at its parent if the field 
   }
 });
 
-test('the form adds a Service if a port is given, and lists are flattened into their items', () => {
+test('the form yields only a Deployment if no port is given, Lists are flattened, and incomplete objects are rejected', () => {
   const form = { name: 'web', image: 'x', replicas: 1 };
   expect(deploymentOf({ ...form, port: undefined }).map(({ kind }) => kind)).toEqual(['Deployment']);
   const both = deploymentOf({ ...form, port: 80 });
@@ -171,7 +171,7 @@ test('a deleted object is restored without its server-assigned fields', () => {
   });
 });
 
-test('a drain includes pods that arrived meanwhile, but no unmanaged pod that the user has not seen', () => {
+test('a drain includes pods that arrived after the dialog opened, except those without a controller', () => {
   const owner = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'web', uid: 'rs', controller: true };
   const pod = (name: string, ...ownerReferences: (typeof owner)[]) => ({
     metadata: { name, uid: name, ownerReferences },

@@ -61,7 +61,7 @@ test("one user's data does not leak into the next user's view", () => {
   expect(markup).not.toContain('href="/ui/list/nodes"');
 });
 
-test('there is no first view for users who cannot list namespaces, or for other pages than the overview', () => {
+test('there is no first view for users who cannot list namespaces, or for a list page', () => {
   expect(drawFor('carl', ['pods'])).toBeUndefined();
   expect(drawFor('anna', ['*'], 'https://host/ui/list/pods')).toBeUndefined();
 });

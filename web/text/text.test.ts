@@ -42,7 +42,7 @@ test('the menu lists common kinds first, has a section for custom resources, and
   ]);
 });
 
-test('each condition gets a readable text and is classified as good or bad', () => {
+test('known and unknown condition types get a readable text and are classified as good or bad', () => {
   const say = (kind: string, type: string, status: string) => {
     const { text, isGood } = describeCondition(kind, { type, status });
     return `${isGood ? '+' : '-'} ${text}`;

@@ -37,7 +37,7 @@ test('scheduling, image and crash problems are named', () => {
   );
 });
 
-test('the latest probe failure of the same container is shown', () => {
+test('for a running container that is not ready, its own latest probe failure is shown', () => {
   const warnings = [probe('old', 1), probe('Readiness probe failed: 500', 2), probe('another', 3, 'side')];
   expect(textsOf(container({ running: {} }), ...warnings)).toEqual([
     ['Container main is running but not ready.', 'Readiness probe failed: 500'],
