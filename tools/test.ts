@@ -30,7 +30,9 @@ function main(args: readonly string[]): number {
   writeFileSync(resultsFile, JSON.stringify(results, undefined, 2));
   const { details, counts, ok } = summarize(results, allowedSkips, process.env.CI === 'true');
   console.log(details);
-  console.log(`\nin ${Math.round(process.uptime())} s; results per file are in ${relative(root, resultsFile)}`);
+  console.log(
+    `\nThe run took ${Math.round(process.uptime())} s; results per file are in ${relative(root, resultsFile)}`,
+  );
   console.log(counts);
   return ok ? 0 : 1;
 }
@@ -42,7 +44,7 @@ function run(args: readonly string[]): FileResult[] {
   const unit = args.includes('--e2e') ? [] : found.unit;
   const e2e = args.includes('--unit') ? [] : [...found.e2e, ...(full ? found.long : [])];
   if (!full && !args.includes('--unit') && found.long.length > 0) {
-    console.log(`${found.long.length} long end-to-end files run only with --full.`);
+    console.log(`Skipping ${found.long.length} long end-to-end files, which run only with --full.`);
   }
   if (unit.length + e2e.length === 0) {
     return [{ ...emptyResult('selection'), failures: [`no test file matches: ${args.join(' ')}`] }];

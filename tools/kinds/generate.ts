@@ -20,12 +20,14 @@ function generate(version: string): void {
   const release = openRelease(version);
   const served = readGenerated();
   if (release.minor.localeCompare(openRelease(served.release.version).minor, 'en', { numeric: true }) < 0) {
-    throw new Error(`${release.version} is older than ${served.release.version}, which the tree was generated from`);
+    throw new Error(
+      `Kubernetes ${release.version} is older than ${served.release.version}, from which the current files were generated`,
+    );
   }
   const schemas = readSchemas(release);
   const upstream = { ...release, schemas, ...readMessages(release, schemas), gates: readGates(release) };
   const { omitted, ...enabled } = omitDisabled(upstream, served.schemas);
-  for (const field of omitted) console.log(`left out, because its feature is off by default: ${field}`);
+  for (const field of omitted) console.log(`omitted a field whose feature gate is off by default: ${field}`);
   const merged = mergeRelease(served, { ...release, ...enabled });
   writeGenerated(merged);
   writeTypes(join(generatedFolder, 'types'), merged.schemas);
@@ -35,7 +37,7 @@ function generate(version: string): void {
   writeFileSync(join(projectRoot, 'src/api/discovery/testdata/kubernetes.txt'), `${lines.join('\n')}\n`);
   const enabledGates = Object.keys(upstream.gates).filter((name) => upstream.gates[name]!.default);
   writeFileSync(join(projectRoot, 'src/api/support/testdata/default-gates.txt'), `${enabledGates.sort().join('\n')}\n`);
-  console.log(`${Object.keys(merged.schemas).length} definitions from Kubernetes ${release.version}`);
+  console.log(`generated ${Object.keys(merged.schemas).length} definitions from Kubernetes ${release.version}`);
   console.log('Next: define the new kinds, then run node tools/kinds/generate-grpc.ts');
 }
 

@@ -22,7 +22,8 @@ export interface Release {
  */
 export function openRelease(text: string): Release {
   const match = /^v?(1\.(\d+)(\.\d+(?:-(?:alpha|beta|rc)\.\d+)?))$/.exec(text);
-  if (!match) throw new Error(`${JSON.stringify(text)} is not a Kubernetes release: write it as 1.37.3 or 1.38.0-rc.0`);
+  if (!match)
+    throw new Error(`${JSON.stringify(text)} is not a full Kubernetes version: write it as 1.37.3 or 1.38.0-rc.0`);
   const [, version = '', minor, rest] = match;
   return {
     version,
@@ -45,6 +46,7 @@ function download(module: string): string {
 function go(...args: string[]): { stdout: string; stderr: string } {
   const env = { ...process.env, GOTOOLCHAIN: 'local' };
   const result = spawnSync('go', args, { cwd: tmpdir(), env, encoding: 'utf8' });
-  if (result.error) throw new Error(`cannot run go, which downloads Kubernetes' sources: ${result.error.message}`);
+  if (result.error)
+    throw new Error(`cannot run "go", which is needed to download the Kubernetes sources: ${result.error.message}`);
   return result;
 }

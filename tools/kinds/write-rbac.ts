@@ -31,7 +31,7 @@ export function writeRbac(release: Release): void {
     return list.items.map(compact);
   });
   writeFileSync(output, `[\n${objects.map((object) => JSON.stringify(object)).join(',\n')}\n]\n`);
-  console.log(`${objects.length} roles and bindings`);
+  console.log(`wrote ${objects.length} roles and bindings`);
 }
 
 function compact({ kind, metadata, rules, aggregationRule, roleRef, subjects }: PolicyObject): object {

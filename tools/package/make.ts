@@ -32,7 +32,7 @@ const { values } = parseArgs({
 const { version: own } = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8'));
 const { version = own, quick: isQuick = false } = values;
 const architecture = (values.arch ?? process.arch) as Architecture;
-if (!(architecture in debianArchitectures)) throw new Error(`--arch is x64 or arm64, not ${architecture}`);
+if (!(architecture in debianArchitectures)) throw new Error(`--arch must be x64 or arm64, not "${architecture}"`);
 const name = `trimast-${version}-linux-${architecture}`;
 
 const debianFile = `trimast_${version}_${debianArchitectures[architecture]}.deb`;
@@ -46,9 +46,15 @@ const formats = new Map<string, Format>([
 
 function formatNamed(wanted: string): Format {
   const format = formats.get(wanted);
-  if (!format) throw new Error(`--format "${wanted}": expected a list of ${[...formats.keys()].join(', ')}`);
+  if (!format)
+    throw new Error(
+      `unknown format "${wanted}": --format takes a comma-separated list of ${[...formats.keys()].join(', ')}`,
+    );
   const [program, debianPackage] = format.needs;
-  if (!findProgram(program)) throw new Error(`the format ${wanted} needs ${program}: apt-get install ${debianPackage}`);
+  if (!findProgram(program))
+    throw new Error(
+      `the ${wanted} format needs ${program}, which is not installed (on Debian: apt-get install ${debianPackage})`,
+    );
   return format;
 }
 

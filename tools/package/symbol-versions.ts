@@ -82,7 +82,8 @@ function chain(elf: Buffer, offset: number): number[] {
 }
 
 function findSection(elf: Buffer, type: number): { offset: number; size: number; linkedOffset: number } {
-  if (elf.toString('latin1', 0, 6) !== '\x7fELF\x02\x01') throw new Error('not a 64-bit little-endian ELF file');
+  if (elf.toString('latin1', 0, 6) !== '\x7fELF\x02\x01')
+    throw new Error('the binary is not a 64-bit little-endian ELF file');
   const long = (at: number) => Number(elf.readBigUInt64LE(at));
   const headers = Array.from({ length: elf.readUInt16LE(60) }, (_, index) => long(40) + index * elf.readUInt16LE(58));
   const header = headers.find((at) => elf.readUInt32LE(at + 4) === type);

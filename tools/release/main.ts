@@ -27,7 +27,8 @@ async function release(): Promise<void> {
   if (changes !== '') throw new Error(`commit or remove these changes first:\n${changes}`);
   const out = resolve(values.out ?? join(root, `packages/release-${product.version}`));
   mkdirSync(out, { recursive: true });
-  if (readdirSync(out).length > 0) throw new Error(`${out} is not empty: remove it, or choose another with --out`);
+  if (readdirSync(out).length > 0)
+    throw new Error(`${out} is not empty: remove it, or choose another directory with --out`);
   for (const architecture of values.arch ?? ['x64', 'arm64']) {
     const args = [
       '--out',

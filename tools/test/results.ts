@@ -36,7 +36,8 @@ export function summarize(results: readonly FileResult[], allowed: readonly Allo
     for (const name of result.skipped) {
       const entry = allowed.find(({ file, test }) => file === result.file && (test?.test(name) ?? true));
       // A failed hook skips the tests that depend on it; the hook is the failure to report.
-      const reason = entry?.reason ?? (result.failures.length > 0 ? 'the file failed' : undefined);
+      const reason =
+        entry?.reason ?? (result.failures.length > 0 ? 'a hook or another test in this file failed' : undefined);
       const text = `${result.file} > ${name}\n    ${reason ?? 'UNEXPECTED skip: not in tools/test/allowed-skips.ts'}`;
       (reason === undefined && strict ? failures : skips).push(text);
     }

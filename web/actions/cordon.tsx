@@ -9,7 +9,7 @@ export const cordon: Action = {
   title: 'Cordon',
   isOffered: (target) => mayCordon(target) && !isCordoned(target),
   Dialog: (props) => (
-    <Cordon {...props} verb="Cordon" text="No new pods are scheduled on this node. Existing pods keep running." />
+    <Cordon {...props} verb="Cordon" text="No new pods will be scheduled on this node. Existing pods keep running." />
   ),
 };
 

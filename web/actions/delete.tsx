@@ -56,7 +56,7 @@ function Delete({ kind, object, onClose }: ActionProps) {
           text={
             isNamespace
               ? 'Everything in this namespace is deleted:'
-              : `These dependents are ${isOrphaning.value ? 'kept' : 'deleted too'}:`
+              : `These dependents will be ${isOrphaning.value ? 'kept' : 'deleted too'}:`
           }
         />
       )}

@@ -20,7 +20,7 @@ export const resume: Action = {
   isOffered: (target) => mayPause(target) && isPaused(target),
   Dialog: (props) => (
     <Pause {...props} verb="Resume" paused={false}>
-      <p>Pending changes to the pod template are rolled out.</p>
+      <p>Pending changes to the pod template will be rolled out.</p>
     </Pause>
   ),
 };

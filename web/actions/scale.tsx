@@ -90,7 +90,7 @@ function AutoscalerHint({ autoscaler: { kind, name, least, most }, namespace, wa
       The HorizontalPodAutoscaler <a href={formatRoute({ page: 'object', kind, namespace, name })}>{name}</a>{' '}
       {wanted === 0
         ? 'is inactive at 0 replicas, until you scale up again.'
-        : `keeps ${least} to ${countOf(most, 'replica')} and may override this value.`}
+        : `keeps the workload between ${least} and ${countOf(most, 'replica')}, and may override this value.`}
     </p>
   );
 }

@@ -5,10 +5,13 @@ import { type Action, type ActionProps, pathOfTarget, type Target } from './acti
 const isSuspended = ({ object }: Target) => Object(object.spec).suspend === true;
 const texts: Readonly<Record<string, readonly [suspend: string, resume: string]>> = {
   'cronjobs.batch': [
-    'No new Jobs are started. Running Jobs continue.',
+    'No new Jobs will be started. Running Jobs continue.',
     'Jobs start on schedule again. The most recent missed run may start immediately.',
   ],
-  'jobs.batch': ['Running pods are terminated. New pods start when you resume the Job.', 'The Job starts its pods.'],
+  'jobs.batch': [
+    'Running pods will be terminated. New pods start when you resume the Job.',
+    'The Job will start its pods.',
+  ],
 };
 const maySuspend = ({ kind, object }: Target) => kind.id in texts && may('patch', kind, object.metadata);
 /** Whether the Job has completed, in which case it cannot be suspended. */

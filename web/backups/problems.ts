@@ -38,11 +38,17 @@ const lastSuccess = (time: string | undefined, nowMs: number) =>
 
 export function adviseOnBackups({ configured, lastAt, nextAt, problem }: Backups, nowMs: number): Advice {
   if (!configured) {
-    const todo = 'Add “backup” to each master’s configuration, or run “trimast backup create”.';
+    const todo =
+      'Add a “backup” section to each master’s configuration, or run “trimast backup create” for a single backup.';
     return { tone: 'busy', text: 'Scheduled backups of the cluster state are off.', todo };
   }
   const last = lastSuccess(lastAt, nowMs);
-  if (problem) return { tone: 'bad', text: `Backup failed: ${problem}`, todo: `${last} It is retried every minute.` };
+  if (problem)
+    return {
+      tone: 'bad',
+      text: `Backup failed: ${problem}`,
+      todo: `${last} The leader retries the backup automatically.`,
+    };
   if (nextAt && Date.parse(nextAt) + graceMs < nowMs)
     return {
       tone: 'bad',
@@ -64,7 +70,7 @@ export function adviseOnVolume({ status = {} }: VolumeBackup, nowMs: number): Ad
 
 export function policyProblem({ spec, status }: VolumeBackupPolicy): string | undefined {
   if (spec?.suspend || !status) return undefined;
-  if (status.problem) return `Backup repository failed: ${status.problem}`;
+  if (status.problem) return `Backup repository error: ${status.problem}`;
   if (status.owner !== undefined && status.owner !== status.cluster)
     return 'Backup repository belongs to another cluster, so no backups are taken. See “trimast status”.';
   return status.damage ? `Backup repository is damaged: ${status.damage}` : undefined;

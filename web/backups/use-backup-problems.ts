@@ -76,7 +76,7 @@ function volumeRows(volumes: readonly VolumeBackup[], shownNamespace: string): P
   });
   if (rows.length <= maxVolumeRows) return rows;
   const href = formatRoute(listOf(backupKind, shownNamespace));
-  const text = `${rows.length - maxVolumeRows} more failed or stale`;
+  const text = `${rows.length - maxVolumeRows} more with a failed or stale backup`;
   return [
     ...rows.slice(0, maxVolumeRows),
     { label: 'Volume backup', name: 'Other claims', namespace: '', href, text, details: [] },

@@ -23,7 +23,7 @@ function setSpec(title: string, done: string, spec: object, description: string)
 const restart: BulkAction = {
   title: 'Restart',
   done: 'Restarted',
-  description: 'All their pods are replaced according to each update strategy.',
+  description: 'The pods of each selected workload will be replaced according to its update strategy.',
   patch: restartPatch,
 };
 
@@ -33,13 +33,23 @@ const byKind: Readonly<Record<string, readonly BulkAction[]>> = {
       'Cordon',
       'Cordoned',
       { unschedulable: true },
-      'No new pods are scheduled on them. Existing pods keep running.',
+      'No new pods will be scheduled on the selected nodes. Existing pods keep running.',
     ),
-    setSpec('Uncordon', 'Uncordoned', { unschedulable: null }, 'New pods can be scheduled on them again.'),
+    setSpec(
+      'Uncordon',
+      'Uncordoned',
+      { unschedulable: null },
+      'New pods can be scheduled on the selected nodes again.',
+    ),
   ],
   'cronjobs.batch': [
-    setSpec('Suspend', 'Suspended', { suspend: true }, 'They start no new Jobs. Running Jobs continue.'),
-    setSpec('Resume', 'Resumed', { suspend: false }, 'They start Jobs on schedule again.'),
+    setSpec(
+      'Suspend',
+      'Suspended',
+      { suspend: true },
+      'The selected CronJobs will start no new Jobs. Running Jobs continue.',
+    ),
+    setSpec('Resume', 'Resumed', { suspend: false }, 'The selected CronJobs will start Jobs on schedule again.'),
   ],
 };
 
@@ -50,7 +60,7 @@ export function bulkActionsOf({ id, kind }: Pick<Kind, 'id' | 'kind'>): BulkActi
   const description =
     id === 'pods'
       ? 'Controllers replace the pods that they manage. Disruption budgets do not apply.'
-      : 'Objects that they own are deleted too.';
+      : 'The dependents of the selected objects will be deleted too.';
   const remove = { title: 'Delete', done: 'Deleted', description, loss: dataLoss[id] };
   return [...(restartable.has(id) ? [restart] : []), ...(byKind[id] ?? []), remove];
 }

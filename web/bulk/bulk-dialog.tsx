@@ -112,7 +112,7 @@ export function BulkDialog({ kind, action, rows, onClose }: BulkDialogProps) {
         )}
         <p class="problem" role="alert">
           {problems.value.size > 0 &&
-            `${phase.value === 'confirm' ? 'The dry run' : 'The action'} failed for ${problems.value.size} of ${rows.length}.`}
+            `${phase.value === 'confirm' ? 'The dry run' : 'The action'} failed for ${problems.value.size} of ${countOf(rows.length, 'object')}.`}
         </p>
         <div class="buttons">
           <button type="button" onClick={(event) => closeDialog(event.currentTarget)}>

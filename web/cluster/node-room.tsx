@@ -18,7 +18,7 @@ export function Nodes({ glance, title, isWhole = false, most }: NodesProps) {
   return (
     <section class="card">
       <h2>{title}</h2>
-      {nodeCount === 0 && <p class="muted">There are no nodes. Pods stay Pending until one joins.</p>}
+      {nodeCount === 0 && <p class="muted">There are no nodes. Pods stay Pending until a node joins.</p>}
       <ul class="nodes">
         {nodes.map((node) => (
           <li key={node.name}>

@@ -37,7 +37,7 @@ function fateOf({ metadata, spec, status }: Pod): Omit<Fate, 'pod'> {
   if (metadata.annotations?.['kubernetes.io/config.mirror']) return { type: 'stays', note: 'static pod' };
   if (isOver) return { type: 'goes', note: 'finished' };
   if (owner?.kind === 'DaemonSet') return { type: 'stays', note: `managed by DaemonSet ${owner.name}` };
-  if (!owner) return { type: 'lost', note: 'no controller recreates it' };
+  if (!owner) return { type: 'lost', note: 'no controller will recreate it' };
   const hasScratch = spec?.volumes?.some(({ emptyDir }) => emptyDir !== undefined);
-  return { type: 'goes', note: hasScratch ? 'its emptyDir data is lost' : '' };
+  return { type: 'goes', note: hasScratch ? 'its emptyDir data will be lost' : '' };
 }

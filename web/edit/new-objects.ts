@@ -48,7 +48,7 @@ export function objectsOf(documents: readonly unknown[]): NewObject[] {
     if (typeof apiVersion !== 'string' || typeof kind !== 'string')
       throw new Error('An object needs apiVersion and kind.');
     if (kind.endsWith('List') && Array.isArray(items)) return objectsOf(items);
-    if (!metadata?.name && !metadata?.generateName) throw new Error(`${kind} needs a name in metadata.name.`);
+    if (!metadata?.name && !metadata?.generateName) throw new Error(`The ${kind} needs a name in metadata.name.`);
     return [document as NewObject];
   });
 }

@@ -138,7 +138,7 @@ export class LogFeed {
 }
 
 function startNote({ pod, container, restarts }: Attempt): string {
-  const who = `${container} of ${pod}`;
+  const who = `Container ${container} of pod ${pod}`;
   return restarts > 0 ? `${who} restarted (restart ${restarts}).` : `${who} started.`;
 }
 

@@ -67,8 +67,8 @@ export function Entries({ kind, object }: Target) {
           onClose={() => (change.value = undefined)}
         >
           <p>
-            Mounted volumes are updated automatically. Pods that use environment variables or subPath mounts must be
-            restarted.
+            Volumes that mount this data are updated automatically. Pods that read it through environment variables or
+            subPath mounts must be restarted.
           </p>
         </EditConfirmation>
       )}

@@ -65,7 +65,9 @@ export function Restore({ kind, namespace, object, onClose }: RestoreProps) {
       {problem.value && <p class="problem">{problem}</p>}
       {!object && found.value.length === 0 && !problem.value && (
         <p class="muted">
-          {isLooking.value ? 'Loading…' : 'No object without a controller was deleted in the last few minutes.'}
+          {isLooking.value
+            ? 'Loading…'
+            : 'No object of this kind was deleted in the last few minutes. Objects with a controller are not listed.'}
         </p>
       )}
       <Choices

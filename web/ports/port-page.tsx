@@ -14,7 +14,10 @@ export function PortPage({ kind, object }: Target) {
   return (
     <section class="card ports">
       <h2>Ports</h2>
-      <p class="muted">Run a command to forward a local port. Forwarding lasts until you stop the command.</p>
+      <p class="muted">
+        Run one of these commands to forward a port of your machine to the cluster. Forwarding lasts until you stop the
+        command.
+      </p>
       <ul>
         {portsOf(kind.id, object).map(({ port, title }) => {
           const own = port < firstFreePort ? 8000 + port : port;

@@ -72,5 +72,5 @@ function reasonOf(pod: Pod | undefined): string {
   const { waiting, terminated } = container.state ?? {};
   const trouble = waiting ?? terminated;
   if (trouble) return `container ${container.name}: ${[trouble.reason, trouble.message].filter(Boolean).join(', ')}`;
-  return `container ${container.name} is running, but its readiness probe has not succeeded`;
+  return `container ${container.name} is running, but its readiness or startup probe is not passing`;
 }

@@ -2,7 +2,7 @@
 import type { ShellEnd } from './open-shell.ts';
 
 export function endText(end: ShellEnd): string {
-  if (end === 'no shell') return 'This image has no shell. Use an ephemeral debug container:';
+  if (end === 'no shell') return 'The container image has neither bash nor sh. Use an ephemeral debug container:';
   if (end.isCutOff) return 'The connection was lost, which ended the shell. The master or node may be down.';
   if (end.exitCode === undefined) return `The shell could not be started: ${end.message}`;
   // 137 is 128 + SIGKILL.

@@ -130,6 +130,6 @@ export function readStatus({ status, reason, message = '', details }: Status, er
  * gets the same error.
  */
 async function reasonOf(path: string): Promise<string> {
-  const isAnswered = () => 'the server rejected the connection';
+  const isAnswered = () => 'the WebSocket connection could not be opened';
   return call(path).then(isAnswered, (error: Error) => error.message);
 }

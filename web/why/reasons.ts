@@ -82,7 +82,7 @@ function reasonOf(container: PodContainer, warnings: readonly Warning[]): Reason
     return { text: `${subject} has not finished.`, detail: 'The other containers start after it completes.', log };
   }
   const hasProbe = spec.readinessProbe ?? spec.startupProbe;
-  const detail = probes[0]?.message ?? (hasProbe ? 'Its probes have not succeeded yet.' : '');
+  const detail = probes[0]?.message ?? (hasProbe ? 'Its readiness or startup probe is not passing.' : '');
   return { text: `${subject} is running but not ready.`, detail, log };
 }
 
