@@ -75,9 +75,9 @@ export async function makeDebianPackage(program: string, file: string, options: 
       'Section: admin',
       'Priority: optional',
       'Description: Kubernetes-compatible, highly available control plane',
-      ' Masters that replicate the state of a cluster by a Raft of their own, and the',
-      ' agent of the machines that run pods. Masters need none of the recommended',
-      ' packages; workers need all of them.',
+      ' Masters that replicate the state of a cluster with Raft, and the',
+      ' agent of the machines that run pods. Only workers need the recommended',
+      ' packages.',
     ];
     writeFileSync(join(root, 'DEBIAN/control'), `${control.join('\n')}\n`);
     for (const script of ['postinst', 'prerm', 'postrm'])
