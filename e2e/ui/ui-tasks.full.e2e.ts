@@ -204,7 +204,7 @@ test('the scale dialog warns when an autoscaler manages the replicas', async () 
   await cluster.kubectl('autoscale deployment/web --min=2 --max=5 --cpu-percent=80');
   await open('deployments.apps/default/web');
   await button('Scale').click();
-  await dialog().getByText('keeps 2 to 5 replicas').waitFor();
+  await dialog().getByText('keeps the workload between 2 and 5 replicas').waitFor();
   await look('autoscaled');
   await page.keyboard.press('Escape');
   await cluster.kubectl('delete hpa/web');
@@ -282,7 +282,7 @@ test('drains a node, and explains why a pod without a controller stays', async (
   await open('nodes/hollow-1');
   await task(
     () => button('Drain').click(),
-    () => dialog().getByText('no controller recreates it').waitFor(),
+    () => dialog().getByText('no controller will recreate it').waitFor(),
     () => button('Drain', dialog()).click(),
     () => button('Close', dialog()).click(),
   );
@@ -301,7 +301,7 @@ test('the Undo and Delete dialogs pass the accessibility checks, and object cont
     await page.keyboard.type(name);
     await page.keyboard.press('Enter');
     await dialog()
-      .getByText(name === 'Undo' ? hostile : 'These dependents are deleted too')
+      .getByText(name === 'Undo' ? hostile : 'These dependents will be deleted too')
       .waitFor();
     await look(name.toLowerCase());
     await page.keyboard.press('Escape');

@@ -34,7 +34,7 @@ test('endpoints that are not ready come first, each with its reason', () => {
     pod('done', { phase: 'Succeeded' }),
   ];
   expect(describeEndpoints(slices, pods).map(({ pod, address, why }) => `${pod || address}: ${why}`)).toEqual([
-    'slow: container main is running, but its readiness probe has not succeeded',
+    'slow: container main is running, but its readiness or startup probe is not passing',
     'gone: no matching pod was found',
     'ending: terminating',
     'crashing: container main: CrashLoopBackOff',
