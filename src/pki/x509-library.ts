@@ -1,6 +1,6 @@
 /**
- * Loads the X.509 library after its polyfill. Only this module imports them, because a bundler preserves import order
- * within a module but not across modules.
+ * Loads the X.509 library after its polyfill. Only this module may import the two, because a bundler preserves import
+ * order within a module but not across modules.
  */
 import 'reflect-metadata';
 

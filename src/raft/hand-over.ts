@@ -25,10 +25,10 @@ const smallHeapBytes = 128 << 20;
 const heapBytesPerSecond = 64 << 20;
 
 /**
- * Returns how long the application may be silent before it counts as stalled. A large state has long garbage
- * collections, and a successor needs seconds to take over, so a transfer would cost more than the pause and cause the
- * next one. The heap reflects the state's size sooner than a snapshot does, and includes other data such as
- * connections.
+ * Returns how long the application may be silent before it counts as stalled. The limit grows with the state: a large
+ * state has long garbage collections, and a successor needs seconds to take over, so a leadership transfer would cost
+ * more than the pause and would stall the successor in turn. The heap reflects the state's size sooner than a snapshot
+ * does, and includes other data such as connections.
  */
 export function applicationStallMs(stateBytes: number, heapBytes = 0): number {
   const seconds = Math.max(stateBytes / stateBytesPerSecond, (heapBytes - smallHeapBytes) / heapBytesPerSecond);

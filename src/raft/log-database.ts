@@ -34,7 +34,8 @@ const options = {
   // one.
   writeBufferSize: 4 << 20,
   maxWriteBufferNumber: 6,
-  // A single writer needs no conflict detection. The binding treats 0 as the maximum.
+  // Keeps no flushed write buffers for conflict detection, which a single writer does not need. The value is 1 because
+  // the binding treats 0 as the maximum.
   maxWriteBufferSizeToMaintain: 1,
   maxLogFileSize: 1 << 20,
   infoLogLevel: 2,

@@ -152,7 +152,7 @@ export class RaftThread<Network extends ThreadTransport> {
     const { role, leaderId, term } = loop.core;
     for (let count = 0; count < Math.min(dueTicks, maxCatchUpTicks); count++) loop.tick();
     if (loop.core.role === role) return;
-    // `lateMs` shows whether this thread was delayed itself, rather than its peers.
+    // `lateMs` shows whether the cause was a delay of this thread rather than of its peers.
     const fields = { term, lateMs: (dueTicks - 1) * tickMs };
     if (role === 'leader')
       this.#log.warn(

@@ -405,7 +405,8 @@ export class RocksLogStorage implements LogStorage {
     // This close does no I/O. The writer threads perform the last close and the first open, which sync, so this thread
     // never waits for the disk.
     this.#directory.close();
-    // A failed writer has already reported its error, so the renewal never completes.
+    // If the writer failed, this waits forever: the writer has already reported its error, and the renewal must not
+    // continue.
     if (!(await this.#writer.close({ job: { sync: true, operations }, mark }))) return await new Promise(() => {});
     await takeNext(this.#dir);
     this.#epoch = 0;

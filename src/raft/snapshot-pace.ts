@@ -1,7 +1,8 @@
 /**
  * Paces the writing of a local snapshot. No caller waits for a snapshot, so client writes take priority on the thread
  * and the disk. Writing is rate-limited, and pauses after a leader change: all members write snapshots at about the
- * same time, and the requests that waited for a leader arrive in a burst. It is pure.
+ * same time, and the requests that waited for a leader arrive in a burst. The caller passes the time and does the
+ * waiting.
  */
 import { TokenBucket } from './token-bucket.ts';
 

@@ -1,8 +1,8 @@
 /**
  * Decides when to take the next snapshot: after a number of entries or bytes. A snapshot writes the whole state however
- * little has changed, so both limits grow with the state. The byte limit grows to twice the state's size, capped at
- * four times its configured value, but is always at least half the state's size. This bounds both the write
- * amplification and the replay at startup. It is pure.
+ * little has changed, so both limits grow with the state, by the same factor. The byte limit grows to twice the state's
+ * size, capped at four times its configured value, but is always at least half the state's size. This bounds both the
+ * write amplification and the replay at startup.
  */
 const maxFactor = 4;
 const logToState = 2;

@@ -28,8 +28,8 @@ export function refreshKubeconfig(path: string, files: CertificateFiles): boolea
     writeDurably(path, text, 0o600);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error;
-    // A master that runs under its own account can write the file but not its directory, so overwrite it in place. The
-    // padding keeps it valid until it is truncated.
+    // A master that runs under its own account can write the file but not its directory, so the file is overwritten in
+    // place. Blank lines cover the rest of the old content, so that the YAML stays valid until the file is truncated.
     const padding = '\n'.repeat(Math.max(0, Buffer.byteLength(before) - Buffer.byteLength(text)));
     writeFileSync(path, text + padding, { flag: 'r+', flush: true });
     truncateSync(path, Buffer.byteLength(text));

@@ -29,7 +29,7 @@ describe('a certificate and key pair', () => {
     const [first, second] = [await issueCertificate(old, node), await issueCertificate(old, node)];
     expect(replacePair(files, first)).toBe(true);
     expect(statSync(files.keyFile).mode & 0o777).toBe(0o600);
-    // The key was written, then the machine lost power.
+    // Simulates a power loss after the key was written and before the certificate was.
     writeFileSync(`${files.keyFile}.next`, second.keyPem + second.certificatePem);
     writeFileSync(files.keyFile, second.keyPem);
     expect(pairFits(files)).toBe(false);
@@ -80,7 +80,7 @@ describe('trusted CAs', () => {
     const trustNext = { trust: next.certificatePem, drop: [] };
     expect(updateAuthorities(caFile, trustNext)).toBe(true);
     expect(updateAuthorities(caFile, trustNext)).toBe(false);
-    // An update from a master that does not know the new CA yet.
+    // An update from a master that does not know the new CA yet must not remove that CA.
     expect(updateAuthorities(caFile, { trust: '', drop: [] })).toBe(false);
     const [oldName, nextName] = fingerprintsOf(readFileSync(caFile));
     expect(updateAuthorities(caFile, { ...trustNext, drop: [oldName!] })).toBe(true);

@@ -48,7 +48,10 @@ export class Introduction {
     };
   }
 
-  /** Whether all other voters have reported, or the wait has timed out. `voters` may include this member. */
+  /**
+   * Whether every other voter has reported or is known to be down, or the wait has timed out. `voters` may include this
+   * member.
+   */
   isOver(voters: readonly number[], self: number): boolean {
     return this.#ticksLeft === 0 || voters.every((id) => id === self || this.#met.has(id));
   }

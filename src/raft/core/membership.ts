@@ -61,12 +61,16 @@ export function planChange(view: MembershipView, change: MembershipChange): Chan
   }
 }
 
-/** The prefix of a refusal meaning that the caller is a duplicate, and that the other instance is the real member. */
+/**
+ * The prefix of a refusal meaning that the caller is a duplicate, and that the other instance is the real member. Other
+ * members match the text, possibly in another version, so it must not change.
+ */
 export const copyRefusal = 'there are two of ';
 
 /**
  * The prefix of a refusal meaning that the member may rejoin only without its data. It may have acknowledged entries
- * that its log lacks, and a voter must never forget an acknowledgement.
+ * that its log lacks, and a voter must never forget an acknowledgement. Other members match the text, so it must not
+ * change.
  */
 export const outdatedRefusal = 'out of date is ';
 

@@ -34,7 +34,9 @@ export interface GrpcTransportOptions {
   readonly tls: PeerTls;
   readonly dataDir: string;
   readonly logger: Log;
-  /** The port of this process's lifeline; default 0, for none. */
+  /**
+   * The port of this process's lifeline, the idle connection through which peers detect its exit; default 0, for none.
+   */
   readonly lifelinePort?: number | undefined;
   /**
    * The rate limit for sending a snapshot; default {@link defaultSnapshotBytesPerSecond}. It drops to a quarter while

@@ -28,7 +28,10 @@ export interface PeerLinkOptions {
   readonly onLost: () => void;
   /** Called when a stream opens, with the latest leader term and committed entry that the peer knows. */
   readonly onMet?: ((certainty: Certainty) => void) | undefined;
-  /** Called when the lifeline shows that the peer's process has exited. Its streams may still look open. */
+  /**
+   * Called when the lifeline (an idle connection to the peer) shows that the peer's process has exited. Its streams may
+   * still look open.
+   */
   readonly onEnded: () => void;
   /** Called when either lane's connection attempts start to be refused. */
   readonly onRefused: () => void;

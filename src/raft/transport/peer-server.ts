@@ -40,7 +40,7 @@ import { IncomingSnapshots } from './incoming-snapshots.ts';
 import { messageFromWire } from './message-codec.ts';
 
 /**
- * Enough for two streams and one snapshot transfer from each of a dozen peers, and as many again while they reconnect.
+ * Enough for two streams and one snapshot transfer from each of up to 14 peers, and as many again while they reconnect.
  */
 export const maxConnections = 96;
 /** A peer needs only one stream per connection. */
@@ -81,8 +81,8 @@ export interface PeerServerOptions {
    */
   readonly accepts: (caller: Caller, configurationIndex: number, since?: number) => boolean;
   /**
-   * Whether the certificate belongs to a removed master. This is the only check that aborts a snapshot transfer in
-   * progress.
+   * Whether the certificate belongs to a removed master. This is the only check of the caller that is repeated during a
+   * snapshot transfer.
    */
   readonly isRevoked?: ((commonName: string) => boolean) | undefined;
   readonly onConnected: (from: number, certainty: Certainty) => void;

@@ -1,6 +1,6 @@
 /**
  * Sends a snapshot file to a peer on a separate connection, starting after the bytes that the peer already has. Flow
- * control and a rate limit keep the transfer from taking the disk, the network or this thread away from the log.
+ * control and a rate limit keep the transfer from starving log replication of disk, network and CPU time.
  */
 import { open } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
