@@ -35,7 +35,7 @@ function passTo(untilMs: number): void {
   for (const { callback } of due) callback();
 }
 
-test('delivers the first entries at once, and batches those that follow closely, in order', () => {
+test('the outbox delivers the first entries at once, and batches those that follow closely, in order', () => {
   outbox.add([entry(1), entry(2)]);
   expect(told).toEqual([[1, 2]]);
   nowMs += 1;
@@ -52,7 +52,7 @@ test('delivers the first entries at once, and batches those that follow closely,
   expect(told.at(-1)).toEqual([6]);
 });
 
-test('delivers entries that a caller waits for at once, together with the entries queued before them', () => {
+test('the outbox delivers entries that a caller waits for at once, together with the entries queued before them', () => {
   outbox.add([entry(1)]);
   outbox.add([entry(2)]);
   outbox.add([entry(3, own)]);
@@ -61,7 +61,7 @@ test('delivers entries that a caller waits for at once, together with the entrie
   expect(told.length).toBe(2);
 });
 
-test('limits a delivery by batch count and by bytes', () => {
+test('the outbox delivers at once when the queue reaches its batch or byte limit', () => {
   outbox.add([entry(1)]);
   for (let index = 2; index < 2 + maxWaitingBatches; index++) outbox.add([entry(index)]);
   expect(told.map(({ length }) => length)).toEqual([1, maxWaitingBatches]);

@@ -15,7 +15,7 @@ afterEach(async () => {
 
 const secret = 'correct horse battery staple';
 
-test('forget removes the data from the files of every member, including one that was down', async () => {
+test('forget erases an applied command from the files of every member, including one that was down', async () => {
   cluster = await TestCluster.create(3);
   await cluster.startAll();
   const { dir, members } = cluster;

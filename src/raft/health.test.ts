@@ -16,7 +16,7 @@ test.each([
   [/^stalled disk: .* 7 s/, { pendingWriteMs: 7_000 }],
   [/^slow link to b \(b:6445\).* 150 ms/, { followers: [{ ...peer, roundTripMs: 150 }] }],
   [/^bad link to b .*MTU/, { followers: [{ ...peer, isStalled: true }] }],
-])('a leader warns of %s and stays ready', (warning, measured) => {
+])('a leader reports a warning that matches %s, but no problem', (warning, measured) => {
   expect(assessHealth({ ...leader, ...measured }, [link])).toMatchObject({
     problem: undefined,
     warnings: [expect.stringMatching(warning)],
@@ -28,7 +28,7 @@ test("a follower's stalled disk is not blamed on the link", () => {
   expect(assessHealth({ ...leader, followers }, [link]).warnings).toEqual([]);
 });
 
-test('a member that cannot serve writes reports a problem', () => {
+test('a stalled leader, a stalled follower and a follower without a link to its leader each report a problem', () => {
   const down = [{ ...link, down: { forMs: 5_000, reason: 'no answer' } }];
   expect(assessHealth({ ...leader, isStalled: true }, [link]).problem).toMatch(/cannot commit/);
   expect(assessHealth({ ...follower, isStalled: true }, [link]).problem).toMatch(/from the leader b has stalled/);

@@ -257,7 +257,7 @@ describe('open', () => {
 });
 
 describe('recovery after a killed process', () => {
-  test('keeps all acknowledged writes of every kind', async () => {
+  test('keeps acknowledged appends, overwrites, compactions and hard states', async () => {
     const storage = await RocksLogStorage.open(log, identity);
     await write(storage, { entries: range(1, 9, 1), hardState: { term: 1, vote: 2, commit: 5 } });
     // This entry is too large for the journal, so it forces a checkpoint.
@@ -318,7 +318,7 @@ describe('recovery after a killed process', () => {
     await storage.close();
   });
 
-  test('detects any damage to records that exist only in the journal', async () => {
+  test('detects flipped bits in records that exist only in the journal, and the loss of the journal', async () => {
     const storage = await RocksLogStorage.open(log, identity);
     await write(storage, { entries: range(1, 9, 1), hardState: { term: 1, vote: 2, commit: 5 } });
     await write(storage, { entries: range(8, 10, 2), hardState: { term: 2, vote: 7, commit: 8 } });
@@ -349,7 +349,7 @@ describe('a log that is in use', () => {
     await holder.close();
   });
 
-  test('can be opened if the current user closes it within the timeout', async () => {
+  test('can be opened if its holder closes it within the timeout', async () => {
     const holder = await RocksLogStorage.open(log, identity);
     await write(holder, { entries: range(1, 3, 1) });
     const opening = RocksLogStorage.open(log, identity, { inUseTimeoutMs: 60_000 });

@@ -57,7 +57,7 @@ test('after a crash during conversion, CURRENT determines the layout', async () 
   expect([rowsOf(join(dir, 'not-switched')), rowsOf(log)]).toEqual([before, after]);
 });
 
-test('a damaged CURRENT fails the open and deletes nothing', async () => {
+test('a damaged CURRENT file makes opening fail, and the database in db/ is kept', async () => {
   await upgradeAndWrite();
   writeFileSync(join(log, 'CURRENT'), 'MANIFEST-000001\n');
   expect(() => new LogDirectory(log)).toThrow('names no manifest');

@@ -125,7 +125,7 @@ class Load {
   }
 }
 
-test('one member becomes three, then five, then three again, under load', async () => {
+test('a cluster grows from one member to five and shrinks to three under load, and loses no acknowledged write', async () => {
   cluster = await TestCluster.create(1, options);
   await cluster.startAll();
   load = new Load(cluster);
@@ -140,7 +140,7 @@ test('one member becomes three, then five, then three again, under load', async 
   await agree(cluster, [2, 3, 5]);
 });
 
-test('a dead voter is replaced in one step, under load, and the membership survives a restart of all', async () => {
+test('a dead voter is replaced in one step under load, and the membership survives a restart of all members', async () => {
   cluster = await TestCluster.create(3, options);
   await cluster.startAll();
   const leader = await cluster.leader();
@@ -175,7 +175,7 @@ test('a leader removes itself, reports the removal, and the others elect a new l
   await load.check();
 });
 
-test('a member moves to another address', async () => {
+test('a member that has moved receives entries once its address is updated', async () => {
   cluster = await TestCluster.create(3, options);
   await cluster.startAll();
   const moved = (await cluster.leader()) === 3 ? 2 : 3;

@@ -24,7 +24,7 @@ test('the bootstrap configuration has index 1, and an empty one index 0', () => 
   expect(book.update(first, 0, 1)).toBeUndefined();
 });
 
-test('reports new members and addresses when appended, and the configuration index when committed', () => {
+test('the peer book reports new members and addresses when their entry is appended, and the configuration index when it is committed', () => {
   const book = new PeerBook(1);
   const history = new ConfigurationHistory({ index: 0, configuration: of(1, 2) });
   book.update(history, 0, 0);

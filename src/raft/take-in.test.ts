@@ -8,7 +8,7 @@ test.each<[string, RaftMember[], string[]]>([
   ['with its old disk, leaves first', [{ ...peer, disk: 'old', learner: false }], ['remove', 'add-learner']],
   ['that has left already, joins', [], ['add-learner']],
   ['with this very disk, is in', [{ ...peer, learner: true }], []],
-])('a member %s', async (_, members, expected) => {
+])('takeInAnew %s', async (_, members, expected) => {
   const asked: string[] = [];
   const changeMembership = async ({ type }: MembershipChange) => {
     asked.push(type);

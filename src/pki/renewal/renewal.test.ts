@@ -25,7 +25,7 @@ beforeAll(async () => {
 });
 
 describe('a certificate and key pair', () => {
-  test('is replaced together, and repaired after a crash between the two writes', async () => {
+  test('is repaired after a crash between writing the key and writing the certificate', async () => {
     const [first, second] = [await issueCertificate(old, node), await issueCertificate(old, node)];
     expect(replacePair(files, first)).toBe(true);
     expect(statSync(files.keyFile).mode & 0o777).toBe(0o600);
@@ -50,14 +50,14 @@ describe('a certificate and key pair', () => {
   });
 });
 
-test('a renewed certificate is for the same identity', async () => {
+test('a renewed certificate keeps its subject, alternative names and usages', async () => {
   const certificate = new X509Certificate((await issueCertificate(old, node)).certificatePem);
   const again = new X509Certificate((await issueCertificate(old, requestLike(certificate))).certificatePem);
   for (const field of ['subject', 'subjectAltName', 'keyUsage'] as const)
     expect(again[field]).toEqual(certificate[field]);
 });
 
-test('a certificate is due after two thirds of its lifetime, even a short one', async () => {
+test('a certificate is due for renewal after about two thirds of its lifetime, even if the lifetime is only minutes', async () => {
   for (const days of [365, 1 / 720]) {
     const certificate = new X509Certificate((await issueCertificate(old, { ...node, days })).certificatePem);
     const [fromMs, toMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];

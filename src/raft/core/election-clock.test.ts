@@ -5,7 +5,7 @@ function pass(clock: ElectionClock, ticks: number): void {
   for (let count = 0; count < ticks; count++) clock.tick(0);
 }
 
-test("stretches the timeout to twice the leader's longest recent silence, up to a limit and for a limited time", () => {
+test("the election clock stretches the timeout to twice the leader's longest recent silence, up to a limit and for a limited time", () => {
   const clock = new ElectionClock([15, 30]);
   clock.tick(0);
   /** The final tick updates the range and counts as the first tick of the next silence. */

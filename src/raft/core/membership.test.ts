@@ -73,7 +73,7 @@ test('configurations and changes round-trip through their encoding, and unknown 
   expect(decodeChange(Buffer.from('{"version":2,"type":"remove","id":1}'))).toBeUndefined();
 });
 
-test('the number of members is limited', () => {
+test('adding a 16th member is refused', () => {
   let configuration = initialConfiguration([peer(1)]);
   for (let id = 2; id <= 15; id++) {
     const plan = planChange(view(configuration, new Set()), { type: 'add-learner', member: peer(id) });
@@ -101,7 +101,7 @@ test('the autopilot promotes only learners marked for promotion that have been c
   expect(plan({ 4: 10 })).toEqual({ type: 'promote', id: 4 });
 });
 
-test('election timeouts stay as configured on a fast network and grow within a limit', () => {
+test('election timeouts stay as configured on a fast network, and grow on a slow network up to a limit', () => {
   expect(adaptedElectionTicks([15, 30], 12)).toEqual([15, 30]);
   expect(adaptedElectionTicks([15, 30], 40)).toEqual([40, 80]);
   expect(adaptedElectionTicks([15, 30], 1e6)).toEqual([300, 600]);

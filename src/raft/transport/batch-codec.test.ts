@@ -145,7 +145,7 @@ test('decodeBatch returns undefined for a Hello message', () => {
   expect(decodeBatch(encoded, 1, 2)).toBeUndefined();
 });
 
-test('skips message types and fields of a newer version, and rejects a truncated batch', () => {
+test('decodeBatch skips message types and fields of a newer version, and rejects a truncated batch', () => {
   const known = generated({ messages: [message({ type: 'vote', from, to, term: 9 })], forwards: [], refusals: [] });
   const newer = generated({ messages: [message({ type: 'vote', from, to, term: 9 })], forwards: [], refusals: [] });
   const value = newer.message.value as { messages: { type: number }[] };

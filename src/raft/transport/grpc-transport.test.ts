@@ -106,7 +106,7 @@ async function arrives(from: TestMember, to: TestMember, sent: Message): Promise
 const heartbeat = (from: number, to: number, context: number) =>
   message({ type: 'heartbeat', from, to, term: 3, context });
 
-test('a peer is reached by host name, after an address that did not resolve', async () => {
+test('a peer is reached by host name once its unresolvable address has been corrected', async () => {
   const [one, two] = [await start(1), await start(2)];
   const port = two.address.split(':')[1];
   know(two, 0, peer(1, one.address));
@@ -150,7 +150,7 @@ const until = async (holds: () => boolean) => {
   while (!holds()) await new Promise((resolve) => setTimeout(resolve, 5));
 };
 
-test('a peer is reported gone when its process exits, but not when it is unreachable or its connection breaks', async () => {
+test('a peer is reported gone when it stops, but not when it is unreachable or its connection breaks', async () => {
   const [one, two] = [await start(1), await start(2)];
   const booth = await tollbooth(two.address);
   know(one, 0, peer(2, booth.address));
@@ -389,7 +389,7 @@ test('certificates are rotated without a restart, and an incomplete rotation cha
   expect(await serial()).toBe(after);
 });
 
-test("a removed master's certificate is refused until the refusal expires, whatever configuration it claims", async () => {
+test("a removed master's certificate is refused until the refusal expires, even if the caller claims a newer configuration", async () => {
   const [one, two] = [await start(1), await start(2)];
   const removed = [{ commonName: 'm2', name: 'm2' }];
   know(one, 5);

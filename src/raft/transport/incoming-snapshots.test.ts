@@ -38,7 +38,7 @@ test("an older leader's transfer is refused until the newer one has ended", asyn
   expect(await transfer(snapshots, 3).taken).toBe(true);
 });
 
-test('of three transfers in one term the last wins, and each waits for all earlier ones to end', async () => {
+test('of three transfers in one term, the last starts only after the other two have ended', async () => {
   const snapshots = new IncomingSnapshots();
   const [first, second, third] = [transfer(snapshots, 3), transfer(snapshots, 3), transfer(snapshots, 3)];
   await first.taken;

@@ -29,7 +29,7 @@ test('the pack cache does not confuse entry runs that share their first or last 
   expect(texts([a])).toEqual(['a']);
 });
 
-test('a snapshot message carries the configuration, or none', () => {
+test('a snapshot message round-trips with and without a configuration', () => {
   const configuration = {
     members: [{ id: 1, name: 'm1', address: 'a:1' }],
     incoming: [1],

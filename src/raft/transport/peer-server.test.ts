@@ -91,25 +91,25 @@ function call(tls: PeerTls, value: TestHello): Promise<string> {
 
 const hello: TestHello = { clusterId: 'c', from: 2n, to: 1n, protocolVersion };
 
-test('welcomes a member of the cluster', async () => {
+test('the server welcomes a member of the cluster', async () => {
   expect(await call(await ca.issue('m2', 'trimast:masters'), hello)).toBe('welcome');
 });
 
-test('denies a wrong organization, cluster or recipient', async () => {
+test('the server denies a caller with the wrong organization, cluster or recipient', async () => {
   const tls = await ca.issue('m2', 'trimast:masters');
   expect(await call(await ca.issue('node', 'system:nodes'), hello)).toMatch(/PERMISSION_DENIED.*lacks organization/);
   expect(await call(tls, { ...hello, clusterId: 'other' })).toMatch(/PERMISSION_DENIED.*cluster "c"/);
   expect(await call(tls, { ...hello, to: 3n })).toMatch(/PERMISSION_DENIED.*this is member 1/);
 });
 
-test('rejects another protocol version, and names both versions', async () => {
+test('the server rejects another protocol version, and names both versions', async () => {
   const tls = await ca.issue('m2', 'trimast:masters');
   expect(await call(tls, { ...hello, protocolVersion: 1 })).toMatch(
     /FAILED_PRECONDITION.*speaks version 2 .* version 1/,
   );
 });
 
-test('notifies a removed member, both on an open stream and when it connects', async () => {
+test('the server notifies a removed member, both on an open stream and when it connects', async () => {
   const tls = await ca.issue('m2', 'trimast:masters');
   const { stream, end } = openStream(tls);
   const welcomed = new Promise((resolve) => stream.once('data', resolve));
@@ -124,7 +124,7 @@ test('notifies a removed member, both on an open stream and when it connects', a
   expect(await call(tls, hello)).toBe('removed at 40');
 });
 
-test('rejects a certificate of another CA, with the reason', async () => {
+test('the server rejects a certificate of another CA, with the reason', async () => {
   const foreign = await createTestCa(join(dir, 'foreign'));
   const tls = await foreign.issue('m2', 'trimast:masters');
   // The client trusts our CA, so the refusal comes from the server.
@@ -166,7 +166,7 @@ test('connections beyond the limit are closed, and closing connections frees the
   expect(await call(await ca.issue('m2', 'trimast:masters'), hello)).toBe('welcome');
 });
 
-test('a client that opens 10,000 idle streams is held to the per-connection limit', async () => {
+test('the server announces its per-connection stream limit, and stays available while a client opens 10,000 idle streams', async () => {
   const tls = await ca.issue('m2', 'trimast:masters');
   const [{ readFileSync }, { ALPNProtocols }] = [await import('node:fs'), { ALPNProtocols: ['h2'] }];
   const session = connectHttp2(`https://localhost:${port}`, {
@@ -200,7 +200,7 @@ test('a client that opens 10,000 idle streams is held to the per-connection limi
   expect(process.memoryUsage().heapUsed - before).toBeLessThan(256 << 20);
 });
 
-test('an oversized message is refused before it is read, and none of it is delivered', async () => {
+test('an oversized message ends the stream with RESOURCE_EXHAUSTED, and none of it is delivered', async () => {
   const { stream, end } = openStream(await ca.issue('m2', 'trimast:masters'));
   const failed = new Promise<{ code?: status }>((resolve) => stream.on('error', resolve as never));
   stream.write({ message: { case: 'hello', value: hello } });
