@@ -28,7 +28,9 @@ export async function importSigningKey(pem: string): Promise<SigningKey> {
 
 function parseKey(pem: string): KeyObject {
   if (/BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED/.test(pem))
-    throw new Error('the key has a passphrase, which Trimast cannot prompt for: remove it with "openssl pkey"');
+    throw new Error(
+      'the private key is encrypted, and Trimast cannot prompt for a passphrase: decrypt the key with "openssl pkey"',
+    );
   return createPrivateKey(pem);
 }
 

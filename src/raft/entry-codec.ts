@@ -108,16 +108,16 @@ export function encodePack(entries: readonly PackedEntry[]): Buffer<ArrayBuffer>
 
 /** @throws EntryCorruptError if the pack is damaged, or EntryFormatError if its format is unknown. */
 export function decodePack(bytes: Uint8Array): Entry[] {
-  if (bytes.length < packHeaderBytes) throw new EntryCorruptError('the pack is cut short');
+  if (bytes.length < packHeaderBytes) throw new EntryCorruptError('the batch of entries is truncated');
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const count = view.getUint32(8, true);
   const headersEnd = packHeaderBytes + count * entryHeaderBytes;
-  if (headersEnd > bytes.length) throw new EntryCorruptError('the headers of the pack are cut short');
+  if (headersEnd > bytes.length) throw new EntryCorruptError('the entry headers in the batch are truncated');
   if (crc32(bytes.subarray(4, headersEnd)) !== view.getUint32(0, true))
-    throw new EntryCorruptError('the headers of the pack fail their checksum');
+    throw new EntryCorruptError('the entry headers in the batch do not match their checksum');
   if (bytes[4] !== formatVersion)
     throw new EntryFormatError(
-      `the pack has format version ${bytes[4]}, not ${formatVersion}: a newer version wrote it`,
+      `the batch of entries has format version ${bytes[4]}, not ${formatVersion}: a newer version of Trimast wrote it`,
     );
   const entries = new Array<Entry>(count);
   let end = headersEnd;
@@ -125,7 +125,7 @@ export function decodePack(bytes: Uint8Array): Entry[] {
     const at = packHeaderBytes + position * entryHeaderBytes;
     const start = end;
     end += view.getUint32(at + 32, true);
-    if (end > bytes.length) throw new EntryCorruptError(`entry ${position} of the pack is cut short`);
+    if (end > bytes.length) throw new EntryCorruptError(`the entry at position ${position} in the batch is truncated`);
     const entry: Entry = {
       index: view.getUint32(at, true) + view.getUint32(at + 4, true) * high,
       term: view.getUint32(at + 8, true) + view.getUint32(at + 12, true) * high,
@@ -136,16 +136,20 @@ export function decodePack(bytes: Uint8Array): Entry[] {
       checksum: view.getUint32(at + 36, true),
     };
     if (entryChecksum(entry) !== entry.checksum)
-      throw new EntryCorruptError(`entry ${position} of the pack (index ${entry.index}) fails its checksum`);
+      throw new EntryCorruptError(
+        `the entry at position ${position} in the batch (index ${entry.index}) does not match its checksum`,
+      );
     entries[position] = entry;
   }
-  if (end !== bytes.length) throw new EntryCorruptError(`${bytes.length - end} trailing bytes follow the pack`);
+  if (end !== bytes.length)
+    throw new EntryCorruptError(`${bytes.length - end} unexpected bytes follow the batch of entries`);
   return entries;
 }
 
 function kindOf(code: number): EntryKind {
   const kind = kinds[code];
-  if (kind === undefined) throw new EntryFormatError(`unknown entry kind ${code}: a newer version wrote it`);
+  if (kind === undefined)
+    throw new EntryFormatError(`an entry has the unknown kind ${code}: a newer version of Trimast wrote it`);
   return kind;
 }
 

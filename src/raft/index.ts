@@ -39,7 +39,7 @@ export async function startRaftNode<Result>(
   logger: Logger,
 ): Promise<RaftNode<Result>> {
   if (!options.join && !options.members.some((member) => member.id === options.memberId))
-    throw new Error(`member ${options.memberId} is not among the members given: add it to "members"`);
+    throw new Error(`member ${options.memberId} is not in the member list: add it to "members" in the configuration`);
   const origin = randomBytes(6).readUIntLE(0, 6) || 1;
   const { workerUrl, logWriterUrl, onFatal: _, heapBytes: __, ...rest } = options;
   const data: WorkerData = { ...rest, origin, logWriterHref: logWriterUrl?.href };

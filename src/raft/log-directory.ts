@@ -136,7 +136,7 @@ function readLayout(dir: string): Layout {
   }
   const name = readFileSync(current, 'latin1').trimEnd();
   if (dataFiles(dir).includes(name)) return 1;
-  if (name !== guardName) throw new StorageError('corrupt', 'the file CURRENT names no manifest');
+  if (name !== guardName) throw new StorageError('corrupt', 'the file CURRENT does not name an existing manifest');
   if (readdirSync(dir).includes('db') && readdirSync(databasePath(dir)).includes('CURRENT')) return 2;
   throw new StorageError('corrupt', 'the file db/CURRENT is missing');
 }

@@ -106,14 +106,14 @@ export function reasonOf(error: unknown): StorageErrorReason {
 
 export const remedies: Record<StorageErrorReason, string> = {
   corrupt:
-    'If the other members are healthy, stop this one, move its Raft directory away and start it again: it is rebuilt from them.',
+    'If the other members are healthy, stop this member, move its Raft directory away and start the member again, which rebuilds its data from the others.',
   io: 'Check the disk and its mount (dmesg), then start this member again: it resumes from the data that reached the disk.',
-  'no-space': 'Free space on this disk, then start this member again.',
-  format: 'Start the version of the program that wrote it, or a newer one.',
-  identity: 'Check the data directory in the configuration.',
-  replaced: 'Move the data directory away and start this member again: it is rebuilt from the others.',
+  'no-space': 'Free up space on this disk, then start this member again.',
+  format: 'Start the version of Trimast that wrote this data, or a newer version.',
+  identity: "Check that the configuration names this member's own data directory.",
+  replaced: 'Move the data directory away and start this member again, which rebuilds its data from the other members.',
   'in-use':
-    'Stop the process that has it open (see fuser), or wait for it to exit: a killed process exits only when its disk I/O completes.',
+    'Stop the process that has the log open (fuser can identify it), or wait for it to exit: a killed process exits only when its disk I/O completes.',
 };
 
 export interface MemberIdentity {

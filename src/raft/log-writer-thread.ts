@@ -13,7 +13,8 @@ import { reasonOf, remedies, StorageError } from './log-storage.ts';
 import { checkpointChanges, type LogWriterData, type NextLog, type OpenLog, writerProtocol } from './log-writer.ts';
 
 const { protocol, dir, tailPath, journalPath, port, ...memory } = workerData as LogWriterData;
-if (protocol !== writerProtocol) throw new Error("the log writer's code is from a different version than this member");
+if (protocol !== writerProtocol)
+  throw new Error("the Raft log writer's code is from a different version of Trimast than the running process");
 const mailbox = new MailboxReceiver(memory, Atomics, () => receiveMessageOnPort(port)!.message as SharedArrayBuffer);
 loadBinding();
 parentPort!.postMessage('loaded');

@@ -254,7 +254,8 @@ export class NodeLoop {
     if (origin !== this.#options.origin) return;
     // Requeued proposals wait for the next tick, so that a refusing peer is not retried in a busy loop.
     if (reason === 'overloaded') this.#proposals.overloaded(attempt);
-    else if (reason === 'refused') this.#proposals.rejected(attempt, message ?? 'the leader refused it');
+    else if (reason === 'refused')
+      this.#proposals.rejected(attempt, message ?? 'the leader refused the membership change');
     else this.#proposals.refused(attempt);
   }
 
@@ -360,7 +361,7 @@ export class NodeLoop {
    * false, the application must take a snapshot and call again.
    */
   forget(index: number, done: (ok: boolean) => void): void {
-    assert(!this.#forgetting, 'only one forget may be in progress');
+    assert(!this.#forgetting, 'only one forget() call may be in progress');
     this.#forgetting = { index, done };
     this.#forget();
   }
@@ -557,7 +558,7 @@ export class NodeLoop {
         const result = this.#proposeHere(proposals);
         if (result.ok) this.#proposals.sent(taken, result.term, attempt);
         else if (result.reason === 'overloaded')
-          this.#proposals.failed(taken, 'overloaded', 'too many proposals in flight; try again later');
+          this.#proposals.failed(taken, 'overloaded', 'too many writes are in progress; try again later');
         else if (result.reason === 'refused') this.#proposals.failed(taken, 'refused', result.message);
         else {
           this.#proposals.keep(taken);
@@ -585,7 +586,11 @@ export class NodeLoop {
     if (first?.kind !== 'change') return this.core.propose(proposals);
     const change = decodeChange(first.command);
     if (!change)
-      return { ok: false, reason: 'refused', message: 'the leader runs a version that does not support this change' };
+      return {
+        ok: false,
+        reason: 'refused',
+        message: 'the leader runs a version of Trimast that does not support this membership change',
+      };
     return this.core.changeMembership(change, first.origin, first.sequence);
   }
 

@@ -126,7 +126,7 @@ export async function seedFolder(
 ): Promise<void> {
   await makeDirectory(dataDir, 0o777);
   const present = (await readdir(dataDir)).find((name) => name === 'log' || name.startsWith('snapshot-'));
-  if (present) throw new Error(`"${dataDir}" is not empty: it has "${present}"`);
+  if (present) throw new Error(`"${dataDir}" already holds Raft data: it contains "${present}"`);
   const writer = await SnapshotWriter.create(dataDir, meta, 'seed');
   try {
     for await (const chunk of chunks) await writer.write(chunk);

@@ -89,7 +89,7 @@ export class ProposalTracker {
 
   /** Fails an attempt that the receiver refused because it is overloaded. */
   overloaded(attempt: number): void {
-    this.#failAttempt(attempt, 'overloaded', 'the leader has too many proposals in flight; try again later');
+    this.#failAttempt(attempt, 'overloaded', 'the leader has too many writes in progress; try again later');
   }
 
   /** Fails an attempt that the receiver does not allow. A retry would not help. */
@@ -127,7 +127,7 @@ export class ProposalTracker {
       this.failed(
         lost,
         'unknown',
-        'this member caught up from a snapshot, so it is unknown whether the write was committed; read before trying again',
+        'this member caught up from a snapshot, so it is unknown whether the write was committed; check the current state before trying again',
       );
   }
 
@@ -135,7 +135,7 @@ export class ProposalTracker {
     const late = this.#waiting.filter((pending) => pending.deadlineMs <= nowMs);
     if (late.length > 0) {
       this.#waiting = this.#waiting.filter((pending) => pending.deadlineMs > nowMs);
-      this.failed(late, 'no-leader', 'no leader accepted the proposal before its deadline');
+      this.failed(late, 'no-leader', 'no leader accepted the write before its deadline');
     }
     const unknown: SentProposal[] = [];
     for (const sent of this.#sent.values()) if (sent.deadlineMs <= nowMs) unknown.push(sent);
@@ -144,7 +144,7 @@ export class ProposalTracker {
       this.failed(
         unknown,
         'unknown',
-        'the write was not seen committed before the deadline, but may still take effect; read before trying again',
+        'the write was not confirmed before its deadline, but may still take effect; check the current state before trying again',
       );
   }
 

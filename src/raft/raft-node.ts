@@ -139,7 +139,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     this.#onFatal =
       options.onFatal ??
       ((error) => {
-        logger.fatal({ err: error }, 'consensus cannot continue; the process exits');
+        logger.fatal({ err: error }, 'Raft has failed, so this process is exiting');
         process.exit(1);
       });
     this.#sweeper = setInterval(() => this.#sweep(), sweepIntervalMs);
@@ -180,7 +180,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
       const queued = this.#outgoing.findIndex(({ proposed }) => proposed.sequence === sequence);
       if (queued >= 0) this.#outgoing.splice(queued, 1);
       const code = queued >= 0 ? 'refused' : 'unknown';
-      this.#settle(sequence)?.reject(new ProposalError(code, 'the caller gave up'));
+      this.#settle(sequence)?.reject(new ProposalError(code, 'the caller cancelled the request'));
     };
     signal.addEventListener('abort', abort, { once: true });
     return () => signal.removeEventListener('abort', abort);
@@ -189,14 +189,15 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   readBarrier(options: CallOptions = {}): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     if (this.#stopped) reject(new ProposalError('stopped', 'this member has stopped'));
-    else if (options.signal?.aborted) reject(new ProposalError('refused', 'the caller gave up'));
-    else if (this.#readCount >= maxWaitingReads) reject(new ProposalError('overloaded', 'too many reads are waiting'));
+    else if (options.signal?.aborted) reject(new ProposalError('refused', 'the caller cancelled the request'));
+    else if (this.#readCount >= maxWaitingReads)
+      reject(new ProposalError('overloaded', 'too many reads are waiting; try again later'));
     else {
       const timeoutMs = options.timeoutMs ?? this.#defaultTimeoutMs;
       const open = this.#openReadBatch(timeoutMs);
       const abort = () => {
         if (open.waiters.delete(waiter)) this.#readCount--;
-        waiter.reject(new ProposalError('refused', 'the caller gave up'));
+        waiter.reject(new ProposalError('refused', 'the caller cancelled the request'));
       };
       const forget = () => options.signal?.removeEventListener('abort', abort);
       const deadlineMs = performance.now() + timeoutMs;
@@ -241,7 +242,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     if (memberId !== undefined && reached(this.#leadership)) return;
     const { members, incoming } = this.#configuration;
     if (memberId !== undefined && members.length > 0 && !incoming.includes(memberId))
-      throw new ProposalError('refused', `member ${memberId} is not a voter; voters are ${incoming.join(', ')}`);
+      throw new ProposalError('refused', `member ${memberId} is not a voter; the voters are ${incoming.join(', ')}`);
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const done = this.onLeadership((leadership) => reached(leadership) && resolve());
     const timeoutMs = options.timeoutMs ?? this.#defaultTimeoutMs;
@@ -255,13 +256,13 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     const repeat = setInterval(() => void ask().catch(reject), transferRepeatMs);
     const late = () =>
       begun
-        ? new ProposalError('unknown', `leadership did not move within ${timeoutMs} ms`)
+        ? new ProposalError('unknown', `the leadership transfer did not complete within ${timeoutMs} ms`)
         : new ProposalError(
             'refused',
-            'no leader is known, or no voter that could take over is responding and caught up',
+            'no leader is known, or the intended successor is unreachable, stalled or not caught up',
           );
     const timer = setTimeout(() => reject(late()), timeoutMs);
-    const abort = () => reject(new ProposalError('unknown', 'the caller gave up'));
+    const abort = () => reject(new ProposalError('unknown', 'the caller cancelled the request'));
     options.signal?.addEventListener('abort', abort, { once: true });
     try {
       await ask();
@@ -298,16 +299,18 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
       const outcome = changeOutcome(change, this.#configuration);
       if (outcome === 'complete' || (this.#removed && leaves(change, this.#options.memberId))) resolve();
       else if (outcome === 'cancelled')
-        reject(new ProposalError('refused', 'the new member was removed again before it could replace the old one'));
-      else if (this.#stopped) reject(new ProposalError('unknown', 'this member has stopped; the change continues'));
+        reject(new ProposalError('refused', 'the new member was removed before it could replace the old member'));
+      else if (this.#stopped)
+        reject(new ProposalError('unknown', 'this member has stopped, but the membership change continues'));
     };
     const done = this.onMembers(check);
     const late = new ProposalError(
       'unknown',
-      `the change has started but did not complete within ${timeoutMs} ms; it continues`,
+      `the membership change did not complete within ${timeoutMs} ms, and continues in the background`,
     );
     const timer = setTimeout(() => reject(late), Math.max(0, untilMs - performance.now()));
-    const abort = () => reject(new ProposalError('unknown', 'the caller gave up; the change continues'));
+    const abort = () =>
+      reject(new ProposalError('unknown', 'the caller cancelled the request, but the membership change continues'));
     options.signal?.addEventListener('abort', abort, { once: true });
     try {
       check();
@@ -528,10 +531,10 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
 
   #refuseProposal(command: Uint8Array, options: CallOptions): ProposalError | undefined {
     if (this.#stopped) return new ProposalError('stopped', 'this member has stopped');
-    if (options.signal?.aborted) return new ProposalError('refused', 'the caller gave up');
+    if (options.signal?.aborted) return new ProposalError('refused', 'the caller cancelled the request');
     const full =
       this.#proposals.size >= maxInflightProposals || this.#proposalBytes + command.length > maxInflightBytes;
-    return full ? new ProposalError('overloaded', 'too many proposals in flight; try again later') : undefined;
+    return full ? new ProposalError('overloaded', 'too many writes are in progress; try again later') : undefined;
   }
 
   #flushProposals(): void {
@@ -668,14 +671,24 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     const nowMs = performance.now();
     for (const [sequence, waiter] of this.#proposals)
       if (waiter.deadlineMs <= nowMs)
-        this.#settle(sequence)?.reject(new ProposalError('unknown', 'the Raft thread does not respond'));
+        this.#settle(sequence)?.reject(
+          new ProposalError(
+            'unknown',
+            'the Raft thread is not responding, so it is unknown whether the write will take effect',
+          ),
+        );
     for (const { waiters } of this.#reads.values())
       for (const waiter of waiters) {
         if (waiter.deadlineMs > nowMs) continue;
         waiters.delete(waiter);
         this.#readCount--;
         waiter.forget();
-        waiter.reject(new ProposalError('no-leader', 'the read was not confirmed and applied before its deadline'));
+        waiter.reject(
+          new ProposalError(
+            'no-leader',
+            'this member could not confirm that its data is up to date before the read timed out',
+          ),
+        );
       }
     for (const [requestId, { waiters, index }] of this.#reads)
       if (waiters.size === 0 && index !== undefined) this.#reads.delete(requestId);
@@ -696,7 +709,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   #fatal(error: Error): void {
     if (this.#stopped) return;
     this.#rejectStarted(error);
-    this.#end(new ProposalError('stopped', `consensus has failed: ${error.message}`));
+    this.#end(new ProposalError('stopped', `Raft has failed on this member: ${error.message}`));
     if (!this.#listening) {
       // Not started yet: the caller of startRaftNode gets the error.
       this.#worker

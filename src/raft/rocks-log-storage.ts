@@ -190,7 +190,7 @@ export class RocksLogStorage implements LogStorage {
       storage.#hasFailed = true;
       storage.#closeDirectory();
       if (error instanceof StorageError) throw error;
-      throw storage.#error(reasonOf(error), `cannot be opened: ${(error as Error).message}`, { cause: error });
+      throw storage.#error(reasonOf(error), `it cannot be opened: ${(error as Error).message}`, { cause: error });
     }
     storage.#writer = storage.#loadWriter();
     // Jobs wait in the mailbox until the thread is ready.
@@ -532,7 +532,9 @@ export class RocksLogStorage implements LogStorage {
       const wrong = entries.findIndex(({ index }, position) => index !== first + position);
       if (wrong < 0 && entries.length > 0) return entries;
       throw new Error(
-        wrong < 0 ? 'the pack is empty' : `found index ${entries[wrong]!.index} instead of ${first + wrong}`,
+        wrong < 0
+          ? 'the batch of entries is empty'
+          : `found index ${entries[wrong]!.index} instead of ${first + wrong}`,
       );
     } catch (error) {
       throw this.#error(
@@ -569,7 +571,7 @@ export class RocksLogStorage implements LogStorage {
       } catch (error) {
         const reason = reasonOf(error);
         if (reason !== 'in-use' || performance.now() >= deadlineMs)
-          throw this.#error(reason, `cannot be opened: ${(error as Error).message}`, { cause: error });
+          throw this.#error(reason, `it cannot be opened: ${(error as Error).message}`, { cause: error });
       }
       await new Promise((resolve) => setTimeout(resolve, inUseRetryMs));
     }
@@ -588,7 +590,10 @@ export class RocksLogStorage implements LogStorage {
     const isV1 = version.toString() === '1';
     const known = isV1 ? 1 : (this.#unseal(version, 'format version') as { version: number }).version;
     if (known < 1 || known > logFormatVersion)
-      throw this.#error('format', `it has format version ${known}, this program knows 1 to ${logFormatVersion}`);
+      throw this.#error(
+        'format',
+        `it has format version ${known}, but this version of Trimast reads only versions 1 to ${logFormatVersion}`,
+      );
     if (!owner) throw this.#error('corrupt', 'the record of its cluster ID and member ID is missing');
     const found = (isV1 ? JSON.parse(owner.toString()) : this.#unseal(owner, "owner's record")) as MemberIdentity;
     if (found.clusterId !== identity.clusterId || found.memberId !== identity.memberId)
@@ -601,7 +606,7 @@ export class RocksLogStorage implements LogStorage {
     if (known < 3) this.#beginJournal(isV1);
     else this.#recoverJournal(epoch);
     const [hard, snapshot, erased] = await this.#records('h', 's', 'f');
-    if (erased) this.#erasedTo = (this.#unseal(erased, 'record of what was erased') as { index: number }).index;
+    if (erased) this.#erasedTo = (this.#unseal(erased, 'record of the last erased index') as { index: number }).index;
     if (hard) {
       const [term, vote, commit] = this.#unpackNumbers(hard, 3, 'hard state') as [number, number, number];
       this.#hardState = { term, vote, commit };
@@ -626,7 +631,7 @@ export class RocksLogStorage implements LogStorage {
   }
 
   #recoverJournal(epoch: Buffer | undefined): void {
-    const [recorded] = epoch ? this.#unpackNumbers(epoch, 1, 'epoch of the journal') : [0];
+    const [recorded] = epoch ? this.#unpackNumbers(epoch, 1, 'record of the journal epoch') : [0];
     try {
       const recovered = recoverJournal(this.#journalPath, recorded!);
       if (recovered.changes.length > 0) this.#db.write(recovered.changes);
@@ -643,7 +648,7 @@ export class RocksLogStorage implements LogStorage {
       return decodeTailMark(readFileSync(this.#tailPath));
     } catch (error) {
       if ((error as { code?: string }).code === 'ENOENT') return undefined;
-      throw this.#error(reasonOf(error), `its tail mark cannot be read: ${(error as Error).message}`, { cause: error });
+      throw this.#error(reasonOf(error), `its TAIL file cannot be read: ${(error as Error).message}`, { cause: error });
     }
   }
 
@@ -656,7 +661,10 @@ export class RocksLogStorage implements LogStorage {
       );
     const found = this.term(index);
     if (found !== undefined && found < indexTerm)
-      throw this.#error('corrupt', `entry ${index} is of term ${found}, but one of term ${indexTerm} was synced`);
+      throw this.#error(
+        'corrupt',
+        `entry ${index} has term ${found}, but an entry of term ${indexTerm} was synced at that index`,
+      );
     if (own.term < term || (own.term === term && vote !== 0 && own.vote !== vote))
       throw this.#error(
         'corrupt',

@@ -132,7 +132,7 @@ async function readExactly(file: FileHandle, length: number, path: string): Prom
     const { bytesRead } = await file.read(target, filled, length - filled, null).catch((cause: Error) => {
       throw unreadable(path, cause);
     });
-    if (bytesRead === 0) throw damaged(`snapshot "${path}" is cut short`);
+    if (bytesRead === 0) throw damaged(`snapshot "${path}" is truncated`);
     filled += bytesRead;
   }
   return target;
@@ -148,7 +148,7 @@ function checkHeader(header: Buffer, meta: SnapshotMeta, path: string): void {
     throw damaged(`snapshot "${path}" has a damaged header`);
   throw new StorageError(
     'format',
-    `snapshot "${path}" has format ${format}, this program knows ${magic}. ${remedies.format}`,
+    `snapshot "${path}" has format ${format}, but this version of Trimast reads only ${magic}. ${remedies.format}`,
   );
 }
 

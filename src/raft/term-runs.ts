@@ -27,7 +27,11 @@ export class TermRuns {
 
   add(index: number, term: number): void {
     const last = this.#runs.at(-1)!;
-    assert(term >= last.term && index >= last.first, 'terms in the log decrease', { index, term, last });
+    assert(
+      term >= last.term && index >= last.first,
+      'an appended entry has a lower term or index than an earlier entry',
+      { index, term, last },
+    );
     if (term > last.term) this.#runs.push({ first: index, term });
   }
 

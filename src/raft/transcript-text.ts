@@ -11,7 +11,7 @@ export function configurationText({ members, incoming, outgoing, learners }: Con
     return notes.length > 0 ? [`${id} ${notes.join(', ')}`] : [];
   });
   const parts = [`voters ${incoming.join(' ')}`];
-  if (outgoing.length > 0) parts.push(`and of before ${outgoing.join(' ')}`);
+  if (outgoing.length > 0) parts.push(`outgoing ${outgoing.join(' ')}`);
   if (learners.length > 0) parts.push(`learners ${learners.join(' ')}`);
   return `<${[...parts, ...details].join('; ')}>`;
 }

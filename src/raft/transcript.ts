@@ -251,7 +251,7 @@ export class Transcript {
 
   #core(id: number): Raft {
     const core = this.#cores.get(id);
-    if (!core) throw new Error(`no member ${id}`);
+    if (!core) throw new Error(`member ${id} is not running`);
     return core;
   }
 

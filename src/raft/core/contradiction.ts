@@ -21,7 +21,7 @@ export function checkAppend(log: RaftLog, { from, term, index, logTerm, entries 
     const own = at <= log.committed ? log.term(at) : undefined;
     if (own === undefined || own === theirs) return;
     throw new ContradictionError(
-      `entry ${at} of term ${own} is committed here, but member ${from}, the leader of term ${term}, has one of term ${theirs} at that index`,
+      `committed entry ${at} has term ${own} on this member, but member ${from}, the leader of term ${term}, has an entry of term ${theirs} at that index`,
     );
   };
   compare(index, logTerm);
@@ -39,7 +39,7 @@ export function checkCommit(log: RaftLog, { from, commit, logTerm }: Message): v
   // compacted the entry.
   if (own !== undefined && own !== logTerm && logTerm !== 0)
     throw new ContradictionError(
-      `entry ${commit} is of term ${own} here, but leader ${from} recorded that this member acknowledged an entry of term ${logTerm} at that index: this member's disk was set back to an earlier state`,
+      `entry ${commit} has term ${own} on this member, but leader ${from} recorded that this member acknowledged an entry of term ${logTerm} at that index: this member's disk was rolled back to an earlier state`,
     );
   if (commit <= log.lastIndex()) return;
   throw new ContradictionError(

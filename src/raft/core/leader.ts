@@ -195,7 +195,7 @@ export class Leader {
       return {
         ok: false,
         reason: 'refused',
-        message: 'another membership change is under way: try again when it is done',
+        message: 'another membership change is in progress: try again when it has finished',
       };
     // A removed member may rejoin with an empty disk, so its earlier acknowledgements must not count.
     this.replicator.dropOthers(configuration);

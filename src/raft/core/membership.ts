@@ -46,7 +46,7 @@ const refuse = (message: string): ChangePlan => ({ ok: false, message });
 
 export function planChange(view: MembershipView, change: MembershipChange): ChangePlan {
   const { configuration } = view;
-  if (isJoint(configuration)) return refuse('another membership change is under way: try again when it is done');
+  if (isJoint(configuration)) return refuse('another membership change is in progress: try again when it has finished');
   switch (change.type) {
     case 'add-learner':
       return planAdd(configuration, { ...peerOf(change.member), ...(change.promote ? { promote: true } : {}) });
@@ -86,11 +86,11 @@ function stillThere({ configuration, state }: MembershipView, id: number, addres
     return active ? refuse(`${who} still appears to be active: try again in a moment`) : undefined;
   if (active)
     return refuse(
-      `${copyRefusal}${who}: it is active at ${member.address}, and the caller at ${address} is a copy of it or has the same name`,
+      `${copyRefusal}${who}: the member is active at ${member.address}, so the caller at ${address} is a copy of it or has the same name`,
     );
   if (silentTimeouts < movedAfterTimeouts)
     return refuse(
-      `${who} was at ${member.address} a moment ago: the caller at ${address} can replace it once the old address has been silent for longer`,
+      `${who} may still be running at ${member.address}: the caller at ${address} can take its place once that address has been silent for longer`,
     );
   return undefined;
 }
@@ -102,7 +102,7 @@ function notMoved(view: MembershipView, change: MembershipChange & { type: 'upda
   const member = memberOf(view.configuration, id);
   if (member && moved!.lastIndex > 0 && moved!.lastIndex < matchIndex)
     return refuse(
-      `${copyRefusal}member ${id} (${member.name}): it is at ${member.address}, and the caller at ${address} lacks entries that the member has acknowledged, ` +
+      `${copyRefusal}member ${id} (${member.name}): the member is at ${member.address}, and the caller at ${address} lacks entries that the member has acknowledged, ` +
         'so the caller is an old copy of it',
     );
   const refusal = stillThere(view, id, address);
@@ -112,7 +112,7 @@ function notMoved(view: MembershipView, change: MembershipChange & { type: 'upda
   if (lastIndex === 0 || hasAll) return undefined;
   return refuse(
     `${outdatedRefusal}the log of member ${id} (${member.name}) at ${address}: it ends at entry ${lastIndex}, and it is unknown whether the member has ` +
-      `acknowledged what follows, up to entry ${inherited.index}; it must rejoin without its data`,
+      `acknowledged the later entries up to ${inherited.index}; the member must rejoin without its data`,
   );
 }
 
@@ -132,7 +132,7 @@ function planAdd(configuration: Configuration, member: Member): ChangePlan {
   const { members, learners } = configuration;
   if (!Number.isSafeInteger(member.id) || member.id <= 0)
     return refuse(`"${member.id}" is not a valid member ID: it must be a whole number above 0`);
-  if (memberOf(configuration, member.id)) return refuse(`member ${member.id} is already a member`);
+  if (memberOf(configuration, member.id)) return refuse(`member ${member.id} is already in the cluster`);
   const taken = sameNameOrAddress(members, member);
   if (taken) return refuse(taken);
   if (members.length >= maxMembers) return refuse(`the cluster has ${maxMembers} members, which is the limit`);
@@ -162,7 +162,7 @@ function planRemove(view: MembershipView, id: number): ChangePlan {
     const left = { members: members.filter((one) => one.id !== id), learners: learners.filter((one) => one !== id) };
     return { ok: true, configuration: { ...configuration, ...left } };
   }
-  if (incoming.length === 1) return refuse(`member ${id} is the last voter: without it there is no cluster`);
+  if (incoming.length === 1) return refuse(`member ${id} is the last voter and cannot be removed`);
   return joint(
     view,
     incoming.filter((voter) => voter !== id),
@@ -205,7 +205,7 @@ function joint(view: MembershipView, incoming: readonly number[], describe: (mem
   const needed = (incoming.length >> 1) + 1;
   if (incoming.length - silent.length < needed)
     return refuse(
-      `of the voters that would remain (${incoming.join(', ')}) only ${incoming.length - silent.length} answer and ${needed} are ` +
+      `only ${incoming.length - silent.length} of the resulting voters (${incoming.join(', ')}) responded, and a majority of ${needed} is ` +
         `needed: bring back ${silent.length === 1 ? 'member' : 'members'} ${silent.join(', ')} first`,
     );
   return {
@@ -221,7 +221,7 @@ function joint(view: MembershipView, incoming: readonly number[], describe: (mem
 
 function notCaughtUp({ state }: MembershipView, id: number): string | undefined {
   const { active, caughtUp } = state(id);
-  if (!active) return `member ${id} does not answer: start it, and promote it when it is caught up`;
+  if (!active) return `member ${id} is not responding: start it, and promote it when it has caught up`;
   return caughtUp ? undefined : `member ${id} is not caught up yet: try again later`;
 }
 
@@ -235,7 +235,7 @@ function sameNameOrAddress(members: readonly Member[], { name, address }: Member
 }
 
 function unknownMember({ members }: Configuration, id: number): string {
-  return `there is no member ${id}; members are ${members.map((member) => `${member.id} ("${member.name}")`).join(', ')}`;
+  return `there is no member ${id}; the members are ${members.map((member) => `${member.id} ("${member.name}")`).join(', ')}`;
 }
 
 /** Returns the status, under `configuration`, of a change whose first entry is committed. */

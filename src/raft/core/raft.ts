@@ -356,7 +356,7 @@ export class Raft {
   /** Confirms that the last `ready().write` is on disk. */
   advance(): void {
     const written = this.#writing;
-    assert(written, 'advance without a write');
+    assert(written, 'advance() was called with no write in progress');
     this.#writing = undefined;
     if (written.mustSync) this.disk.end();
     if (written.hardState) this.#durable = written.hardState;
@@ -736,7 +736,10 @@ export class Raft {
   // --- follower ---
 
   #stepFromLeader(received: Message): void {
-    assert(this.role !== 'leader', 'two leaders in one term', { term: this.term, other: received.from });
+    assert(this.role !== 'leader', 'two members claim to be the leader of the same term', {
+      term: this.term,
+      other: received.from,
+    });
     if (this.role !== 'follower') this.#becomeFollower(this.term, received.from);
     this.#exitedLeader = 0;
     if (this.leaderId === received.from) this.#clock.heard();

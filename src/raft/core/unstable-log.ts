@@ -37,7 +37,10 @@ export class UnstableLog {
       this.offset = first;
       this.entries = [...entries];
     } else {
-      assert(first <= this.offset + this.entries.length, 'gap in the log', { first, offset: this.offset });
+      assert(first <= this.offset + this.entries.length, 'the appended entries would leave a gap in the log', {
+        first,
+        offset: this.offset,
+      });
       if (first < this.offset + this.entries.length) this.entries.length = first - this.offset;
       for (const entry of entries) this.entries.push(entry);
     }

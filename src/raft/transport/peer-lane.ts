@@ -200,7 +200,11 @@ export class PeerLane {
     if (answer.case !== 'welcome' || this.#open) return;
     const { clusterId, from, lifelinePort } = answer.value;
     if (clusterId !== self.clusterId || Number(from) !== peer.id) {
-      this.#lost(new Error(`member ${from} of cluster "${clusterId}" answers instead of member ${peer.id}`));
+      this.#lost(
+        new Error(
+          `the peer is member ${from} of cluster "${clusterId}", but member ${peer.id} of this cluster was expected`,
+        ),
+      );
       return;
     }
     clearTimeout(this.#timer);
@@ -210,7 +214,7 @@ export class PeerLane {
     this.#loggedDown = '';
     this.#backoffMs = initialBackoffMs;
     this.#connectTimeoutMs = connectTimeoutMs;
-    if (lane === 'bulk') logger.info({ peer: peer.name, address: peer.address }, 'stream to peer is open');
+    if (lane === 'bulk') logger.info({ peer: peer.name, address: peer.address }, 'opened a Raft stream to a peer');
     onOpen(lifelinePort, certaintyOf(answer.value));
   }
 
@@ -222,7 +226,7 @@ export class PeerLane {
     if (lane === 'bulk' && this.#loggedDown !== reason)
       logger.warn(
         { peer: peer.name, address: peer.address, lane, reason: error.message },
-        'no stream to peer, will keep trying',
+        'the Raft stream to a peer is down; retrying',
       );
     this.#loggedDown = reason;
     const lasted = this.#open && performance.now() - this.#openedMs >= steadyMs;

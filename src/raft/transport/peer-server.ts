@@ -100,7 +100,7 @@ class Refusal extends GrpcError {
 /** Refuses a caller that was removed from the cluster. The caller is notified of its removal, and its stream ends. */
 class RemovedCaller extends Refusal {
   constructor(id: number) {
-    super(`member ${id} is not part of this cluster any more`, grpcStatus.failedPrecondition);
+    super(`member ${id} is no longer part of this cluster`, grpcStatus.failedPrecondition);
   }
 }
 
@@ -110,7 +110,9 @@ class RemovedCaller extends Refusal {
  */
 export class RevokedCaller extends Refusal {
   constructor(commonName: string) {
-    super(`certificate "${commonName}" belongs to a removed master: add it with "trimast member add"`);
+    super(
+      `certificate "${commonName}" belongs to a removed master: to let that master rejoin, run "trimast member add"`,
+    );
   }
 }
 
@@ -214,13 +216,14 @@ export class PeerServer {
         grpcStatus.failedPrecondition,
       );
     if (hello.clusterId !== self.clusterId)
-      throw new Refusal(`this is a member of cluster "${self.clusterId}", not of "${hello.clusterId}"`);
-    if (Number(hello.to) !== self.memberId) throw new Refusal(`this is member ${self.memberId}, not ${hello.to}`);
+      throw new Refusal(`the called member belongs to cluster "${self.clusterId}", not to "${hello.clusterId}"`);
+    if (Number(hello.to) !== self.memberId)
+      throw new Refusal(`the called member has ID ${self.memberId}, not ${hello.to}`);
     const { name, address, disk, displaced } = hello;
     const configurationIndex = Number(hello.configurationIndex);
     const caller = { id: Number(hello.from), name, address, disk, displaced, configurationIndex, from, commonName };
     if (caller.id === self.memberId)
-      throw new Refusal(`the caller claims to be member ${self.memberId}, which is this member's own ID`);
+      throw new Refusal(`the caller has the same member ID (${self.memberId}) as the called member`);
     if (!accepts(caller, configurationIndex)) throw new RemovedCaller(caller.id);
     return caller;
   }
@@ -310,7 +313,7 @@ export class PeerServer {
     this.#install(call).then(
       () => call.end(),
       (error: Error) => {
-        this.#options.logger.warn({ reason: error.message }, 'snapshot from a peer was not accepted');
+        this.#options.logger.warn({ reason: error.message }, 'a snapshot from a peer was not accepted');
         call.fail(this.#statusOf(error, grpcStatus.aborted), error.message);
       },
     );
@@ -346,7 +349,7 @@ export class PeerServer {
           call.send(installAnswer({ case: 'have', value: { offset: BigInt(part.bytes) } }));
         } else if (received.case === 'chunk') {
           const { data, checksum } = received.value;
-          if (crc32(data) !== checksum) throw new Error('a chunk fails its checksum');
+          if (crc32(data) !== checksum) throw new Error('a snapshot chunk does not match its checksum');
           await part.write(data);
           this.receivedBytes += data.length;
         } else if (received.case === 'end') {

@@ -68,7 +68,7 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<number> 
     onEnd: fail,
   });
   const abort = () => fail(new Error('the snapshot transfer was aborted'));
-  const late = setTimeout(() => fail(new Error('the snapshot transfer took too long')), transferTimeoutMs);
+  const late = setTimeout(() => fail(new Error('the snapshot transfer timed out')), transferTimeoutMs);
   if (signal.aborted) abort();
   else signal.addEventListener('abort', abort, { once: true });
   const write = async (request: Request) => {
