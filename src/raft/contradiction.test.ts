@@ -28,7 +28,7 @@ test('a leader may overwrite only uncommitted entries', () => {
   checkAppend(log(), append(3, 4));
   expect(() => checkAppend(log(), append(2, 4))).toThrow(ContradictionError);
   expect(() => checkAppend(log(), append(1, 1, entry(2, 4)))).toThrow(
-    /entry 2 of term 1 is committed here.*one of term 4/,
+    /committed entry 2 has term 1 on this member.*an entry of term 4/,
   );
 });
 
@@ -43,5 +43,5 @@ test('a different term at the commit index reveals that the disk was rolled back
   checkCommit(log(), heartbeat(1));
   // Older versions do not send the entry's term.
   checkCommit(log(), heartbeat(0));
-  expect(() => checkCommit(log(), heartbeat(2))).toThrow(/entry 3 is of term 1 here.*of term 2.*set back/);
+  expect(() => checkCommit(log(), heartbeat(2))).toThrow(/entry 3 has term 1 .*of term 2.*rolled back/);
 });

@@ -150,7 +150,7 @@ describe('open', () => {
       const error = await openError();
       expect(error.reason).toBe('corrupt');
       expect(error.message).toContain(log);
-      expect(error.message).toContain('it is rebuilt from them');
+      expect(error.message).toContain('rebuilds its data from the others');
       rmSync(log, { recursive: true });
       cpSync(join(dir, 'copy'), log, { recursive: true });
     }
@@ -251,7 +251,7 @@ describe('open', () => {
     const error = await openError();
     expect([error.reason, error.message]).toEqual([
       'format',
-      expect.stringContaining('format version 4, this program knows 1 to 3'),
+      expect.stringContaining('format version 4, but this version of Trimast reads only versions 1 to 3'),
     ]);
   });
 });
@@ -439,7 +439,7 @@ test('a full disk is reported as such, and no acknowledged write is lost', async
     };
     const error = await Promise.race([failed.promise, fillUp()]);
     expect((error as unknown as { reason: StorageErrorReason }).reason).toBe('no-space');
-    expect((error as Error).message).toMatch(/Free space/);
+    expect((error as Error).message).toMatch(/Free up space/);
     await storage.close();
     execFileSync('mount', ['-o', 'remount,size=64m', disk]);
     // The test continues with a copy, because the binding cannot reopen the same path after a failed write. In

@@ -60,7 +60,7 @@ test('after a crash during conversion, CURRENT determines the layout', async () 
 test('a damaged CURRENT file makes opening fail, and the database in db/ is kept', async () => {
   await upgradeAndWrite();
   writeFileSync(join(log, 'CURRENT'), 'MANIFEST-000001\n');
-  expect(() => new LogDirectory(log)).toThrow('names no manifest');
+  expect(() => new LogDirectory(log)).toThrow('does not name an existing manifest');
   expect(existsSync(join(databasePath(log), 'CURRENT'))).toBe(true);
 });
 

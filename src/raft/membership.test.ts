@@ -46,7 +46,7 @@ async function change(running: TestCluster, wanted: MembershipChange): Promise<r
     } catch (error) {
       if (inEffect(wanted, node.members())) return node.members();
       const open = error instanceof ProposalError && ['unknown', 'no-leader', 'stopped'].includes(error.code);
-      if (!open && !(error as Error).message.includes('under way') && !(error as Error).message.includes('answer'))
+      if (!open && !(error as Error).message.includes('in progress') && !(error as Error).message.includes('respond'))
         throw error;
       await delay(50);
     }
@@ -203,7 +203,7 @@ test('an invalid change is refused with its reason, on leader and follower', asy
     const member = cluster.peers[1]!;
     await expect(node.changeMembership({ type: 'add-learner', member }, within)).rejects.toMatchObject({
       code: 'refused',
-      message: 'member 2 is already a member',
+      message: 'member 2 is already in the cluster',
     });
   }
   const other = [1, 2, 3].find((id) => id !== leader)!;

@@ -42,7 +42,7 @@ test('damage at any byte is detected', async () => {
     await expect(readAll(path)).rejects.toThrow(/snapshot/);
   }
   writeFileSync(path, intact.subarray(0, intact.length - 8));
-  await expect(readAll(path)).rejects.toThrow(/cut short/);
+  await expect(readAll(path)).rejects.toThrow(/is truncated/);
 });
 
 test('removeUnknownSnapshots keeps only the snapshot that the log records', async () => {

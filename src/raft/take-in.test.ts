@@ -5,9 +5,13 @@ import type { MembershipChange, RaftMember } from './types.ts';
 const peer = { id: 2, name: 'm2', address: 'm2:1', disk: 'new' };
 
 test.each<[string, RaftMember[], string[]]>([
-  ['with its old disk, leaves first', [{ ...peer, disk: 'old', learner: false }], ['remove', 'add-learner']],
-  ['that has left already, joins', [], ['add-learner']],
-  ['with this very disk, is in', [{ ...peer, learner: true }], []],
+  [
+    'removes a member that has its old disk, then adds it',
+    [{ ...peer, disk: 'old', learner: false }],
+    ['remove', 'add-learner'],
+  ],
+  ['only adds a member that was already removed', [], ['add-learner']],
+  ['changes nothing if the member already has this disk', [{ ...peer, learner: true }], []],
 ])('takeInAnew %s', async (_, members, expected) => {
   const asked: string[] = [];
   const changeMembership = async ({ type }: MembershipChange) => {

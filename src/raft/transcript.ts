@@ -3,7 +3,8 @@
  *
  * ```
  * nodes N [LIMIT=NUMBER]   start N voters. Limits: bytes (per append), inflight (appends), window (in-flight bytes),
- *                          uncommitted (bytes), reads. The election timeout is 10 + ID ticks, the heartbeat 2 ticks
+ *                          uncommitted (bytes), reads, warm (ticks); the word `lazy` sets `lazyCommit`.
+ *                          The election timeout is 10 + ID ticks, the heartbeat 2 ticks
  * join ID                  start an empty member in join mode
  * stand ID                 make the member campaign
  * elect ID                 campaign, deliver everything silently and print the status
@@ -28,6 +29,9 @@
  * gone ID PEER             report that the peer's process appears to have exited
  * met ID PEER              deliver the peer's introduction
  * removed ID INDEX         report that the configuration at INDEX excludes the member
+ * expect ID PEER           report that a caller on the peer waits for the last entry to commit
+ * untold ID                print whether some follower has not been sent the commit index
+ * tell ID INDEX            send the commit index up to INDEX without waiting for entries
  * log ID | status ID | members ID | timeouts ID    print
  * ```
  */

@@ -190,7 +190,7 @@ export class PeerLane {
       const { replaced, configurationIndex } = answer.value;
       this.#lost(
         new Error(
-          `the peer says that ${replaced ? 'another disk has taken the place of this one' : 'this member was removed'}`,
+          `the peer reports that ${replaced ? 'this member was added again with another disk' : 'this member was removed'}`,
         ),
       );
       if (replaced) onReplaced?.(Number(configurationIndex));

@@ -67,7 +67,7 @@ test('seeding refuses a directory that holds a log, and a missing directory is r
   const request = { identity: { clusterId: 'c' }, members: [member], folders: [{ memberId: 1, dataDir: dir }] };
   await seedFolders(await stateOfBackup(chunksOf(sampleMachine()), 2), request);
   const again = await stateOfBackup(chunksOf(sampleMachine()), 2);
-  await expect(seedFolders(again, request)).rejects.toThrow('is not empty');
+  await expect(seedFolders(again, request)).rejects.toThrow('already holds Raft data');
   expect(await inspectFolder(join(dir, 'none'))).toMatchObject({ state: 'missing', lastIndex: 0 });
 });
 
