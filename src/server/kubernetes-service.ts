@@ -99,7 +99,7 @@ export async function keepKubernetesService(
 export async function ensureKubernetesService(client: ApiClient, config: ServiceConfig): Promise<void> {
   const initial = planKubernetesService(config);
   await ensure(client, resources.services, initial.service, (present) => present);
-  // If no master's host name resolves, the endpoints that an earlier leader wrote are kept.
+  // If no master has a usable address, for example because no host name resolves, the existing endpoints are kept.
   const isKnown = initial.slice.endpoints.length > 0;
   let wanted = initial;
   // The EndpointSlice is written before the Endpoints, because the nodes route by it.

@@ -1,6 +1,6 @@
 /**
- * Tests the registry's isolation between teams: admission, pods that keep an image in use, tokens, and direct API
- * writes.
+ * Tests the registry's isolation between users and namespaces: admission, pods that keep an image in use, tokens, and
+ * direct API writes.
  */
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';

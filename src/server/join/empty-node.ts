@@ -37,7 +37,8 @@ export async function emptyNode(
   if (!node.spec?.unschedulable)
     await client.patch(resources.nodes, { name }, 'merge', { spec: { unschedulable: true } });
   if (pods.length === 0) {
-    // Deleting the Node delays the detach of its volumes by minutes, unless the node is lost.
+    // Waits for the cleanup, because deleting the Node first would delay the detach of its volumes by minutes. There is
+    // no wait with `force`, or for a lost node.
     const waiting = force || wasLost(node) ? undefined : await pendingCleanup(client, name, items);
     if (waiting) return waiting;
     await client.delete(resources.nodes, { name });

@@ -98,7 +98,10 @@ export interface LeaveRequest {
 export interface LeaveAnswer {
   /** Whether the node is empty and has been deleted. */
   readonly done: boolean;
-  /** The remaining pods, each as `namespace/name: reason`, or else the `attachments`, which older CLIs do not read. */
+  /**
+   * The remaining pods, each as `namespace/name: reason`. If only volumes remain, this repeats `attachments`, because
+   * older CLIs do not read that field.
+   */
   readonly pods: readonly string[];
   /** The volumes that are not detached yet, each as `volume name: reason`. Set only when no pod is waited for. */
   readonly attachments?: readonly string[];

@@ -53,7 +53,7 @@ export function sendAuditLog(options: AuditLogOptions): void {
   signal.addEventListener('abort', () => inTurn(end), { once: true });
 }
 
-/** Parses one line of the audit log. Returns undefined if it is not an audit event. Pure. */
+/** Converts one line of the audit log to a log record. Returns undefined if the line cannot be parsed. Pure. */
 export function auditRecord(line: string, node: string): LogRecord | undefined {
   try {
     const event = JSON.parse(line) as Record<string, string>;

@@ -19,7 +19,10 @@ export interface HandOverOptions {
   readonly agents: Pick<AgentClient, 'get'>;
 }
 
-/** The returned function resolves when a node has stored the records, and throws if no node accepts them. */
+/**
+ * The returned function resolves when a node has stored the records. It rejects if no node is ready or the chosen node
+ * fails; the next call then tries the next ready node.
+ */
 export function handOverToNodes({ client, agents }: HandOverOptions): HandOver {
   let chosen: string | undefined;
   return async (kind, records, signal) => {

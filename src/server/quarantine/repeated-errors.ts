@@ -3,7 +3,8 @@ import { AssertionError } from '../../lib/assert.ts';
 import { evictOldest } from '../../lib/cache/evict-oldest.ts';
 
 /**
- * A series needs this many consecutive errors over at least `minSpanMs`, so that a briefly stale cache is not enough.
+ * An object counts as failing after this many consecutive errors over at least `minSpanMs`, so that a briefly stale
+ * cache is not enough.
  */
 const maxErrors = 5;
 const minSpanMs = 5_000;

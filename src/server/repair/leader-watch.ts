@@ -12,7 +12,7 @@ export const leaderlessMs = 10_000;
 export type Presence = 'answers' | 'silent' | 'blank';
 
 export interface LeaderWatch {
-  /** Returns undefined while there is a leader, or shortly after it was lost. */
+  /** Explains the lack of a leader. Returns undefined while there is a leader, and shortly after it was lost. */
   problem(): string | undefined;
 }
 

@@ -9,11 +9,11 @@ import type { RaftNode, RaftStatus } from '../../raft/types.ts';
 
 export const notReadyAfterMs = 15_000;
 export const restartAfterMs = 60_000;
-/** @deprecated The name under which {@link restartAfterMs} was released. */
+/** @deprecated Keeps the name that {@link restartAfterMs} had in an earlier release working. */
 export const rebuildAfterMs = restartAfterMs;
 
 export interface ProgressWatch {
-  /** Returns why this master is not ready, or undefined if it is. */
+  /** Describes the stall that makes this master unready, or returns undefined if there is none. */
   problem(): string | undefined;
   /** Reports that other masters have applied the log up to `index`. */
   othersAt(index: number): void;

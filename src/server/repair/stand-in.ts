@@ -1,6 +1,6 @@
 /**
- * A placeholder server on a master's API address while it has no state. It responds with 503 and the reason, so that
- * clients can see why they are not served.
+ * A placeholder server on a master's API address while the master is not serving. API requests get a 503 with the
+ * reason, so that clients can see why they are not served. It also serves the health checks and `/debug/status`.
  */
 
 import { readFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Whether a change of settings fits the cluster's addresses, nodes and Services. Pure. */
+/** Checks whether a change of settings conflicts with the cluster's addresses, nodes and Services. Pure. */
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, Service } from '../../api/generated/types/core-v1.ts';

@@ -23,7 +23,7 @@ const hostName = /^(?=.{1,253}$)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a
 interface Setting {
   readonly meaning: string;
   /**
-   * Parses the value. By default, the field's type in master.json decides.
+   * Parses the value. If absent, the value is parsed according to the field's type in master.json.
    * @throws Error for an invalid value
    */
   parse?(text: string): unknown;

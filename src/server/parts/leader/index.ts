@@ -66,7 +66,7 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
   const keepService = serviceKeeper(context, members, { raft, certificates: certificates.own });
   const leading = runLeaderLoops({
     proposer: raft,
-    // The loops call the API in this process, so the host label is `localhost`.
+    // The loops call the API in this process, so the `host` label of their request metrics is `localhost`.
     clientFor: (term, name) =>
       countedClient(api.clientFor(name ? controllerUser(name) : systemUser(identities.leaderUser), term), 'localhost'),
     // The loops start in this order.
