@@ -13,7 +13,7 @@ it('the DNS Service gets the tenth address of each service range', () => {
   });
 });
 
-it('the DNS Service is created once, and left unchanged afterwards', async () => {
+it('ensureDnsService creates the DNS Service, and succeeds when it already exists', async () => {
   const client = new FakeApiClient();
   const network = { serviceCidr: '10.96.0.0/16' };
   await ensureDnsService(client, network, silentLogger);

@@ -3,7 +3,7 @@ import { resources, type TypedObject } from '../api/types.ts';
 import { createTestApi } from '../apiserver/testing/test-api.ts';
 import { explainReach } from './explain-reach.ts';
 
-test("explains which policy lets a pod reach a Service, within the caller's permissions", async () => {
+test("explains whether a pod reaches a Service, names the policy that blocks it, and applies the caller's permissions", async () => {
   const { client, clientFor } = await createTestApi({ policy: true });
   const put = (resource: (typeof resources)[keyof typeof resources], object: TypedObject) =>
     client.create(resource, object);

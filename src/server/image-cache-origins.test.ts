@@ -124,14 +124,17 @@ test.each([
   [503, true],
   [200, true],
   [401, false],
-])('if the token service responds %i without a token, serves the cached image: %s', async (status, isServed) => {
-  const digest = addImage('known');
-  await newCache().resolve(nameOf('known'), '1');
-  quirk = ({ pathname }, response) => pathname === '/token' && response.writeHead(status).end('<html>');
-  const resolving = newCache().resolve(nameOf('known'), '1');
-  if (isServed) expect(await resolving).toMatchObject({ digest, earlier: {} });
-  else await expect(resolving).rejects.toThrow('rejects the image cache');
-});
+])(
+  'whether the cached image is served when the token service responds %i without a token: %s',
+  async (status, isServed) => {
+    const digest = addImage('known');
+    await newCache().resolve(nameOf('known'), '1');
+    quirk = ({ pathname }, response) => pathname === '/token' && response.writeHead(status).end('<html>');
+    const resolving = newCache().resolve(nameOf('known'), '1');
+    if (isServed) expect(await resolving).toMatchObject({ digest, earlier: {} });
+    else await expect(resolving).rejects.toThrow('rejects the image cache');
+  },
+);
 
 test('a 500 for one repository does not block another', async () => {
   const [cache, digest] = [newCache(), addImage('sound')];

@@ -110,13 +110,13 @@ test('leaves uncached registries and missing images for the node to pull directl
   expect(await client.resolve(image, 'none')).toBeUndefined();
 });
 
-test('refuses an oversized manifest after a few MiB', async () => {
+test('refuses a manifest that is larger than 4 MiB', async () => {
   const { manifest } = addImage('endless', 1_000);
   content.set(manifest, Buffer.alloc(64 * 1024 * 1024, ' '));
   await expect(fetchBlob(manifest, 'manifests')).rejects.toThrow('the limit of 4194304 bytes');
 });
 
-test('refuses callers other than nodes and masters', async () => {
+test('refuses a request from an ordinary user', async () => {
   const answer = await cluster.call('GET', '/v2/library/app/manifests/1?ns=hub.example', { as: 'eve' });
   expect(answer.status).toBe(403);
 });
@@ -142,7 +142,7 @@ test('honors an upstream rate limit for the requested time, and serves cached im
   await cache.stop();
 });
 
-test('evicts the oldest image when space runs out, but none that a pod uses', async () => {
+test('evicts an unused image when space runs out, keeps one that a pod uses, and drops the rest once caching is turned off', async () => {
   const more = { clock: systemClock, logger: silentLogger, signal: new AbortController().signal };
   const { store, nodes, holdings, pods } = cluster.registry;
   const upkeep = new Upkeep({ client: cluster.client, store, nodes, pods, blobs: holdings.blobs, ...more });

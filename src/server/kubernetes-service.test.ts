@@ -26,7 +26,7 @@ const network = {
 const slices = { group: 'discovery.k8s.io', version: 'v1', resource: 'endpointslices' };
 const key = { namespace: 'default', name: 'kubernetes' };
 
-test('the Service has the first address of the range and lists every master, and a second run changes nothing', async () => {
+test('the Service has the first address of the range and lists every master, and a second run does not rewrite the EndpointSlice', async () => {
   const client = new FakeApiClient();
   await ensureKubernetesService(client, { members: [1, 2, 3].map(member), network });
   const service = await client.get<Service>(resources.services, key);

@@ -12,7 +12,7 @@ test.each([
   [undefined, '[fd00::1]:6443', 'fd00::1', ['127.0.0.1']],
   ['10.0.0.2', '192.0.2.1:6443', '10.0.0.2', ['127.0.0.1']],
   ['0.0.0.0', '10.0.0.1:6443', '0.0.0.0', []],
-])('listen %s with address %s binds to %s', (listen, address, host, beside) => {
+])('with listen set to %s, a port that is advertised at %s binds to %s', (listen, address, host, beside) => {
   expect(listeningAt(listen, address)).toEqual({ host, port: 6443, beside });
 });
 

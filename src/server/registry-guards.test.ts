@@ -88,7 +88,7 @@ test("the tags are kept when an admission policy refuses the image's deletion", 
   await must('GET', '/v2/no-delete/app/manifests/1');
 });
 
-test("another team's pod blocks an image's deletion only if the pod may pull the image, and is named only to users who may see the pod", async () => {
+test("a pod of another namespace blocks an image's deletion only if the pod may pull the image, and is named only to users who may see the pod", async () => {
   const image = '10.0.0.1:6443/held/app:1';
   const digest = await pushImage('held/app', '1', 'held');
   const deleteWith = async (spec: object, imageID = '', options = {}) => {
@@ -166,7 +166,7 @@ test.each([
   ['spec.manifest', { manifest: 'AAAA' }],
   ['spec.blobs', { blobs: [digestOf('other')] }],
   ['metadata.name', { repository: 'other' }],
-])('an Image that is written through the API is refused for %s: %j', async (field, change) => {
+])('an Image that is written through the API is refused for an invalid %s: %j', async (field, change) => {
   const image = imageObject();
   expect((await createImage(image)).status).toBe(201);
   const refused = await createImage({ ...image, spec: { ...image.spec, ...change } });
@@ -174,7 +174,7 @@ test.each([
   expect(refused.text).toContain(field);
 });
 
-test('a manifest cannot be served as a web page', async () => {
+test('a manifest of type text/html is refused, and responses carry nosniff and a sandbox policy', async () => {
   const headers = { 'content-type': 'text/html' };
   expect((await cluster.call('PUT', '/v2/allowed/page/manifests/1', { headers, body: '{}' })).status).toBe(400);
   expect((await must('GET', '/v2/')).headers).toMatchObject({

@@ -143,7 +143,7 @@ test('a layer whose record was deleted is kept while an image references it, and
   expect(await statusOf(`team/unrecorded/blobs/${digestOf('unrecorded')}`)).toBe(200);
 });
 
-test('a record without data is reported until the image is pushed again', async () => {
+test('an image whose layer files are lost is reported until it is pushed again', async () => {
   const image = `team/gone@${await pushImage('team/gone', '1', 'gone')}`;
   for (const file of filesOf('gone')) rmSync(file);
   expect((await check()).incompleteImages).toMatchObject([{ image, missingLayers: [{ digest: digestOf('gone') }] }]);
@@ -246,7 +246,7 @@ describe('prune', () => {
   });
 
   test.each(['dryRun=yes', 'dryrun=true', 'namespace=', 'repository=app', 'olderThanSeconds=1h'])(
-    'refuses %s',
+    'refuses the query %s',
     async (query) => {
       expect((await cluster.call('POST', `/v2/_trimast/prune?${query}`)).status).toBe(400);
     },
@@ -254,7 +254,7 @@ describe('prune', () => {
 });
 
 test.each(['GET check', 'POST adopt', 'POST discard', 'POST prune', 'POST prune?namespace=ci&dryRun=true'])(
-  '%s requires permission',
+  'the maintenance request %s is forbidden to a user without permission',
   async (route) => {
     const [method, path] = route.split(' ');
     expect((await cluster.call(method!, `/v2/_trimast/${path}`, { as: 'eve' })).status).toBe(403);

@@ -108,7 +108,7 @@ test.each([0, 1])(
   },
 );
 
-test('a node proxies registry requests, so any address of the cluster works', async () => {
+test("a blob can be downloaded through a node's port", async () => {
   const { blob } = await pushImage('team/through', '1', 'through');
   const token = (await cluster.call('GET', '/v2/token')).body.token;
   const answer = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -148,7 +148,7 @@ test('access follows the permissions on images in the namespace, and its service
   expect(await status('GET', other)).toBe(200);
 });
 
-test('an image that a pod uses cannot be deleted, and deleting an unused one frees the disks', async () => {
+test('an image that a pod uses cannot be deleted, and deleting an unused one removes its blob from the nodes', async () => {
   const { blob, manifest } = await pushImage('team/used', '1', 'used');
   const path = `/v2/team/used/manifests/${manifest}`;
   const spec = { containers: [{ name: 'main', image: '10.0.0.1:6443/team/used:1' }] };

@@ -160,7 +160,7 @@ describe('tokens', () => {
 });
 
 describe('a worker', () => {
-  test('gets a certificate for its own key, name and address, and nothing else', async () => {
+  test('gets a certificate for exactly its name and address, the addresses of masters and DNS, and no private key', async () => {
     const answer = await enrol(await tokenFor('worker'));
     expect(answer.status).toBe(200);
     const certificate = new X509Certificate(answer.body.certificate);
@@ -284,7 +284,7 @@ test('the reachability check reports a port on which the joining host does not r
   expect((await post('join/reach', forbidden)).status).toBe(400);
 });
 
-test('a node leaves once it is empty, and unmanaged pods need confirmation first', async () => {
+test('a node is deleted once it is empty, and is not cordoned without force if it has a pod without a controller', async () => {
   await addNode('n1', '10.0.0.41', 'True');
   await api.client.create(resources.pods, pod('lonely', 'n1'));
   expect((await post('leave', { node: 'n1' }, 'eve')).status).toBe(403);

@@ -3,7 +3,7 @@ import { ManualClock } from '../../lib/clock.ts';
 import { createMemoryStore } from '../../store/testing/memory-proposer.ts';
 import { TokenRegistry } from './token-registry.ts';
 
-test('only valid tokens count toward the limit, and the longest expired one makes room', async () => {
+test('only unexpired tokens count toward the limit, and the token that expired first is deleted to make room', async () => {
   const clock = new ManualClock(1_000_000);
   const tokens = new TokenRegistry(createMemoryStore().store, clock);
   const create = async (lifeMs: number) => (await tokens.create('worker', lifeMs, 'a'.repeat(52))).token;

@@ -30,7 +30,7 @@ const happen = (client: ApiClient, name: string, at = new Date()) =>
 let leading = new AbortController();
 afterEach(() => leading.abort());
 
-test('Events are sent from the creation of a pipeline, and a new leader resumes where the last one stopped', async () => {
+test("only Events from after a pipeline's creation are sent, and a new leader resumes where the last one stopped", async () => {
   const { client } = await createTestApi({ policy: true });
   const taken: LogRecord[] = [];
   let isAway = true;

@@ -3,7 +3,7 @@ import { laterEpoch, laterRevision } from './later-than-all.ts';
 
 const now = Date.UTC(2027, 5, 1);
 
-test('a later recovery gets a higher epoch, and a revision above any written in between', () => {
+test('a recovery one second later gets the next epoch and a revision over 50,000 higher, and neither overflows by 2059', () => {
   expect(laterEpoch(now + 1_000, 1)).toBe(laterEpoch(now, 1) + 1);
   expect(laterRevision(now + 1_000) - laterRevision(now)).toBeGreaterThan(50_000);
   expect(laterRevision(Date.UTC(2059, 0, 1))).toBeLessThan(2 ** 47);

@@ -71,7 +71,7 @@ test('seeding refuses a directory that holds a log, and a missing directory is r
   expect(await inspectFolder(join(dir, 'none'))).toMatchObject({ state: 'missing', lastIndex: 0 });
 });
 
-test('data of an earlier epoch is refused with instructions', () => {
+test('explainMismatch says what to do with data of an earlier epoch, and names the cluster of foreign data', () => {
   expect(raftClusterId({ clusterId: 'c' })).toBe('c');
   expect(parseRaftClusterId(raftClusterId({ clusterId: 'c', epoch: 3 }))).toEqual({ clusterId: 'c', epoch: 3 });
   expect(explainMismatch('d', 'c#2', { clusterId: 'c', epoch: 2 })).toBeUndefined();

@@ -93,7 +93,7 @@ test("one master's death while reconciling an object only delays it, and a secon
   expect([quarantine.holds(subject), reasons(), states()]).toEqual([true, ['Quarantined'], ['fatal']]);
 });
 
-test('a master that survives withdraws its suspicion', async () => {
+test('a master that is still running removes its own record in the state "suspected"', async () => {
   const { client, quarantine, pass, states } = master();
   await client.create(
     resources.configMaps,
@@ -127,7 +127,7 @@ test('pods of a quarantined Job lose their finalizer when it is deleted in the f
   expect([client.all(resources.pods)[0]!.metadata!.finalizers ?? [], states()]).toEqual([[], ['fatal']]);
 });
 
-test('handlers see a quarantined object only after its release', async () => {
+test('watch handlers see a quarantined object only after its spec changes', async () => {
   const { context, pass, changeSpec } = master({ ...fatal, subject: { ...subject, loop: 'watch-handlers' } });
   const add = vi.fn();
   context.informers.of(resources.jobs).addHandler({ add });
@@ -158,7 +158,7 @@ test('a pod that makes the scheduler throw blocks only the pods of its workload'
   expect(bound().sort()).toEqual(['first', 'other', 'sibling']);
 });
 
-test('the stored format stays readable, and anything else is ignored', () => {
+test('a quarantine record in the stored format is read, and invalid records are ignored', () => {
   const record =
     '{"subject":{"loop":"job","group":"batch","version":"v1","resource":"jobs","namespace":"default","name":"bad",' +
     '"uid":"u","generation":1},"state":"fatal","reason":"blocked","reporter":"dead"}';

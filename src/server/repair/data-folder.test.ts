@@ -20,7 +20,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-test('discarding moves the content aside and keeps the identity key and marker, and pruning keeps the two newest copies', () => {
+test('discarding moves the content aside and keeps the identity key and REBUILD, and pruning keeps the two newest copies', () => {
   writeFileSync(join(dir, 'identity.key'), 'key');
   const rebuild = { phase: 'discard', reason: 'because', since: 'now' } as const;
   writeRebuild(dir, rebuild);

@@ -4,7 +4,7 @@ import { DamagedSnapshotError } from '../../store/snapshot.ts';
 import { StoreError } from '../../store/types.ts';
 import { isCorrupt } from './is-corrupt.ts';
 
-test('isCorrupt recognizes damage from every layer, also as a cause, and no other errors', () => {
+test('isCorrupt recognizes damage to RocksDB, the log or a snapshot, also as a cause, but not a full disk or an invalid request', () => {
   const rocks = Object.assign(new Error('Corruption: block checksum mismatch'), { code: 'LEVEL_CORRUPTION' });
   expect(isCorrupt(rocks)).toBe(true);
   expect(isCorrupt(new Error('the thread ended', { cause: rocks }))).toBe(true);

@@ -59,7 +59,7 @@ describe.each([
 test.each([
   ['format', [99, 1, 0]],
   ['kind', [1, 99, 0]],
-])('a command of an unknown %s stops the replica, and does not count as corruption', async (_, bytes) => {
+])('applying a command of an unknown %s throws an error that does not count as corruption', async (_, bytes) => {
   const apply = async () => new StoreStateMachine().apply({ index: 1, term: 1, command: Uint8Array.from(bytes) });
   await expect(apply()).rejects.toSatisfy((error) => !isCorrupt(error));
 });

@@ -25,7 +25,7 @@ function setUp() {
   };
 }
 
-test('a stalled replica becomes unready while others advance, and is then restarted once', async () => {
+test('a stalled replica becomes unready while others advance, and later requests a restart once', async () => {
   const { watch, stuck, pass } = setUp();
   await pass(0, 5);
   await pass(1, 9);

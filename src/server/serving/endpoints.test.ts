@@ -47,7 +47,7 @@ test('a withdrawn master stays listed, and a new leader keeps it withdrawn until
   expect(await conditions(client)).toEqual([true, true, true]);
 });
 
-test('the Service never lacks a ready endpoint', async () => {
+test('if no master is ready, all endpoints stay ready', async () => {
   const client = new FakeApiClient();
   await ensureKubernetesService(client, masters(false, false));
   expect(await conditions(client)).toEqual([true, true]);

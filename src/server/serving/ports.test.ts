@@ -45,7 +45,7 @@ beforeEach(async () => {
 
 const tls = () => http.tlsOf('admin') as Pick<RequestOptions, 'ca' | 'cert' | 'key'>;
 
-test('a REST watch ends without an ERROR event, and the next one is refused while cached reads work', async () => {
+test('when the master is cut off, a REST watch ends without an ERROR event, and the next one is refused while cached reads work', async () => {
   const types = new Set<string>();
   for await (const { type } of http.watch(path)) {
     types.add(type);
@@ -57,7 +57,7 @@ test('a REST watch ends without an ERROR event, and the next one is refused whil
   expect((await http.call('GET', '/api/v1/namespaces?resourceVersion=0')).status).toBe(200);
 });
 
-test('HTTP/2 clients are told to reconnect, also those that connect afterwards', async () => {
+test('when the master is cut off, HTTP/2 clients get GOAWAY, including those that connect afterwards', async () => {
   for (const status of [200, 503]) {
     const session = connect(`https://127.0.0.1:${http.server.port}`, tls());
     const goaway = once(session, 'goaway');
@@ -69,14 +69,14 @@ test('HTTP/2 clients are told to reconnect, also those that connect afterwards',
   }
 });
 
-test('a watch over a WebSocket is closed', async () => {
+test('when the master is cut off, a watch over a WebSocket is closed', async () => {
   const socket = new WebSocket(`wss://127.0.0.1:${http.server.port}${path}`, tls());
   await once(socket, 'message');
   cutOff();
   expect((await once(socket, 'close'))[0]).toBe(1000);
 });
 
-test("a watch of the generic gRPC API fails, while the master's own watches continue", async () => {
+test("when the master is cut off, a watch of the generic gRPC API fails, while the master's own watches still work", async () => {
   const user = systemUser('test');
   const watch = (isLimited: boolean) =>
     gatedClient(createLocalClient(http.api, { user }), gate, { user, isLimited }).watch(resources.namespaces, {});

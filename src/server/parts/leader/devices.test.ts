@@ -167,7 +167,7 @@ test("a pod goes to the node that satisfies its claim's preferred alternative", 
   await expect.poll(world.places, patience).toEqual(['b', expect.stringMatching(/^[ac]$/)]);
 });
 
-test('a group gets devices for all of its pods, or for none', async () => {
+test('a pod group gets devices for all of its pods, or for none', async () => {
   const world = await setUp({ a: ['x', 'x'] });
   const group = { 'pod-group.scheduling.sigs.k8s.io/name': 'g', 'pod-group.scheduling.sigs.k8s.io/min-available': '3' };
   await Promise.all(['p1', 'p2', 'p3'].map((name) => world.run(name, fromTemplate, group)));
@@ -310,7 +310,7 @@ test("a driver's taint evicts when the toleration expires, even if the API serve
   await expect.poll(() => disrupted(world), patience).toEqual(['p']);
 });
 
-test('pods share a device up to its capacity, and a released share goes to the next', async () => {
+test('pods share a device up to its capacity, and a released share goes to a waiting pod', async () => {
   const world = await setUp({ a: [] });
   await setDevices(world, 'a', [
     { name: 'nic', allowMultipleAllocations: true, capacity: { bandwidth: { value: '10G' } } },
@@ -428,7 +428,7 @@ test('a claim left by a failed binding does not block its pod from the only devi
   );
 });
 
-test('with leader changes between any two writes, each pod with an extended resource gets its own device', async () => {
+test('with leader changes at random moments, each pod with an extended resource gets its own device', async () => {
   const prng = new Prng(41);
   const world = await setUp({ a: Array(6).fill('x'), b: Array(6).fill('x') });
   await nameClass(world);
@@ -445,7 +445,7 @@ test('with leader changes between any two writes, each pod with an extended reso
   expect(named.sort()).toEqual((await world.claims()).map(({ metadata }) => metadata?.name).sort());
 }, 180_000);
 
-test('with leader changes between any two writes, no device is allocated twice, no pod gets two claims, and no claim leaks', async () => {
+test('with leader changes at random moments, no device is allocated twice, no pod gets two claims, and no claim leaks', async () => {
   const prng = new Prng(17);
   const world = await setUp({ a: Array(8).fill('x'), b: Array(8).fill('x') });
   const isSound = async () => {

@@ -19,7 +19,7 @@ import { silentLogger } from '../../../lib/logger.ts';
 import { createServiceAccountKey } from '../../../pki/service-account-key.ts';
 import { createMemoryStore } from '../../../store/testing/memory-proposer.ts';
 
-it('a migration of Secrets stores them under the current key', async () => {
+it('a storage version migration encrypts a Secret that was stored in plaintext', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'migration-'));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const serviceAccountKeyFile = join(directory, 'service-account.key');
