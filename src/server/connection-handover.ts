@@ -69,7 +69,7 @@ export async function takeOverConnections(handover: Handover, context: HandoverC
   const warn = (error: unknown) =>
     context.logger.warn(
       { address, error: String(error) },
-      'could not hand over open connections to the virtual address',
+      'could not update the rule that keeps Service connections open when the virtual address moves',
     );
   try {
     const to = previous && (await resolve(previous.host, isIPv6(address) ? 6 : 4, context));

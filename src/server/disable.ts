@@ -14,5 +14,5 @@ export function disableProblem(names: readonly string[]): string | undefined {
   const unknown = names.find((name) => !known.includes(name));
   return unknown === undefined
     ? undefined
-    : `names ${JSON.stringify(unknown)}, which is none of ${[...known].sort().join(', ')}`;
+    : `contains ${JSON.stringify(unknown)}, which is not one of ${[...known].sort().join(', ')}`;
 }

@@ -64,7 +64,10 @@ export async function keepKubernetesService(
   let retry: NodeJS.Timeout | undefined;
   const onFailure = (error: Error) => {
     if (signal.aborted) return;
-    logger.warn({ reason: error.message }, 'the endpoints of the Service kubernetes were not updated; retrying');
+    logger.warn(
+      { reason: error.message },
+      'could not update the endpoints of the Service default/kubernetes; retrying',
+    );
     clearTimeout(retry);
     retry = setTimeout(writeSoon, retryMs).unref();
   };

@@ -58,7 +58,7 @@ export function runLeaderLoops({ proposer, clientFor, loops, isBusy, clock, logg
 
   const end = () => {
     if (!current) return;
-    logger.info({ term: current.term }, 'leader loops stop');
+    logger.info({ term: current.term }, 'stopping the leader loops');
     current.controller.abort();
     current = undefined;
   };
@@ -83,7 +83,7 @@ export function runLeaderLoops({ proposer, clientFor, loops, isBusy, clock, logg
     const controller = next;
     next = new AbortController();
     current = { term, controller };
-    logger.info({ term }, 'leader loops start');
+    logger.info({ term }, 'starting the leader loops');
     const clientOf = (name: string) => clientFor(term, name);
     const context: LeaderContext = { client: clientFor(term), clientOf, term, isBusy, signal: controller.signal };
     void startLoops(loops, context, takesOver ? takeoverPauseMs : 0, clock, logger);
@@ -128,7 +128,7 @@ export async function startLoop(loop: LeaderLoop, context: LeaderContext, logger
       return;
     } catch (error) {
       if (context.signal.aborted) return;
-      logger.warn({ loop: loop.name, error: String(error), pauseMs }, 'leader loop did not start; trying again');
+      logger.warn({ loop: loop.name, error: String(error), pauseMs }, 'a leader loop failed to start; retrying');
       await new Promise((resolve) => setTimeout(resolve, pauseMs));
     }
   }

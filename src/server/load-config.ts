@@ -36,18 +36,21 @@ export function resolveMasterConfig(config: MasterConfig, folder: string, file: 
     throw new ConfigError(`${file}: ${field} ${problem}`);
   };
   for (const field of ['name', 'clusterId', 'dataDir', 'serviceAccountKeyFile'] as const) {
-    if (typeof config[field] !== 'string' || config[field] === '') fail(field, 'must be a text that is not empty');
+    if (typeof config[field] !== 'string' || config[field] === '') fail(field, 'must be a non-empty string');
   }
   if (!Array.isArray(config.members) || config.members.length === 0) fail('members', 'must list at least this master');
   for (const field of ['found', 'join'] as const)
     if (config[field] !== undefined && typeof config[field] !== 'boolean') fail(field, 'must be true or false');
   if (config.found && config.join)
-    fail('found', 'and join are both true: "found" is for masters of a new cluster, "join" for one that exists');
+    fail(
+      'found',
+      'and join are both true: set "found" only for a new cluster, and "join" only for an existing cluster',
+    );
   const ids = new Set<number>();
   for (const [index, member] of config.members.entries()) checkMember(member, `members[${index}]`, ids, fail);
   if (!ids.has(config.memberId)) fail('memberId', `is ${config.memberId}, which is not the id of any of the members`);
   for (const field of ['podCidr', 'serviceCidr', 'clusterDomain'] as const) {
-    if (typeof config.network?.[field] !== 'string') fail(`network.${field}`, 'must be a text');
+    if (typeof config.network?.[field] !== 'string') fail(`network.${field}`, 'must be a string');
   }
   const hosts = config.members.map(({ apiAddress }) => splitAddress(apiAddress).host);
   const wrong = rangeProblem(config.network, hosts);
@@ -65,7 +68,7 @@ export function resolveMasterConfig(config: MasterConfig, folder: string, file: 
   const wrongBgp = bgp && bgpProblem(bgp);
   if (wrongBgp) fail(`network.bgp.${wrongBgp.field}`, wrongBgp.problem);
   if (bgp && !config.network.loadBalancerPools?.length)
-    fail('network.bgp', 'announces addresses of network.loadBalancerPools, which is not set');
+    fail('network.bgp', 'requires at least one pool in network.loadBalancerPools');
   if (config.cloud && !/^unix:./.test(config.cloud.address)) {
     try {
       splitAddress(config.cloud.address);
@@ -76,7 +79,7 @@ export function resolveMasterConfig(config: MasterConfig, folder: string, file: 
   if (config.listen !== undefined && isIP(config.listen) === 0)
     fail(
       'listen',
-      `is ${JSON.stringify(config.listen)}, but must be an IP address of this machine, or :: for every one`,
+      `is ${JSON.stringify(config.listen)}, but must be an IP address of this machine, or :: for all addresses`,
     );
   const { virtualAddress } = config.network;
   if (virtualAddress !== undefined && isIP(virtualAddress) === 0)
@@ -167,7 +170,7 @@ function checkMember(
   fail: (field: string, problem: string) => never,
 ): void {
   if (!Number.isSafeInteger(member.id) || member.id < 1) fail(`${where}.id`, 'must be a whole number of at least 1');
-  if (ids.has(member.id)) fail(`${where}.id`, `${member.id} is taken by another member`);
+  if (ids.has(member.id)) fail(`${where}.id`, `is ${member.id}, which is already the id of another member`);
   ids.add(member.id);
   const addresses = ['apiAddress', 'grpcAddress', 'raftAddress'] as const;
   for (const field of member.etcdAddress === undefined ? addresses : ([...addresses, 'etcdAddress'] as const)) {

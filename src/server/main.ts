@@ -66,7 +66,7 @@ export async function runMaster(config: MasterConfig, checkNextStart: () => void
   const stop = new AbortController();
   const die = (error: unknown) => {
     if (isCorrupt(error) && canBeRebuilt(config)) restartToRebuild(config, describe(error), logger);
-    logger.fatal({ err: error }, 'unexpected error: this master exits');
+    logger.fatal({ err: error }, 'this master is exiting because of an unexpected error');
     process.exit(1);
   };
   process.on('uncaughtException', die);
@@ -164,7 +164,10 @@ async function start(
     } else {
       await standIn?.close();
       standIn = undefined;
-      logger.warn({ others: founding.others }, 'this master has no data, but there is a cluster: its disk was lost');
+      logger.warn(
+        { others: founding.others },
+        'this master has no data, but a cluster already exists: assuming that the disk was lost, and rejoining',
+      );
       rebuild = beginJoin(config.dataDir);
     }
   }
@@ -243,7 +246,10 @@ async function start(
         address: self.raftAddress,
         disk: newDiskMark(),
       });
-      lastWords(logger).warn({ reason }, 'this master asks to be rebuilt, and keeps its data until a quorum agrees');
+      lastWords(logger).warn(
+        { reason },
+        'this master is restarting to request a rebuild, and keeps its data until a quorum agrees',
+      );
       beginAnew();
     },
     onNextEpoch(epoch) {
@@ -298,7 +304,7 @@ function beginRebuild(config: MasterConfig, logger: Logger): Rebuild | undefined
   if (rebuild?.phase === 'discard') {
     const aside = discardContent(dataDir, new Date(rebuild.since), rebuild.reason);
     if (rebuild.disk !== undefined) writeDisk(dataDir, { mark: rebuild.disk });
-    logger.warn({ reason: rebuild.reason, aside }, 'the data cannot be trusted: moved aside');
+    logger.warn({ reason: rebuild.reason, aside }, "this master's data cannot be trusted and was moved aside");
     rebuild = { phase: 'join', reason: rebuild.reason, since: rebuild.since };
     writeRebuild(dataDir, rebuild);
   }

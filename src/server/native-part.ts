@@ -17,7 +17,7 @@ export function nativePartProblem(
   }
   if (failure === undefined)
     return `masters do not run on ${machine}: no build of RocksDB is installed for it. Builds exist for x64 and arm64, as optional dependencies in npm`;
-  return `RocksDB cannot be loaded: ${failure}. Masters need glibc 2.34. On RHEL 9 and its derivatives install Trimast's archive: the build from npm needs a newer libstdc++`;
+  return `RocksDB cannot be loaded: ${failure}. Masters need glibc 2.34 or later. On RHEL 9 and its derivatives, install Trimast's archive, because the build from npm needs a newer libstdc++`;
 }
 
 function loadBuild(name: string): unknown {

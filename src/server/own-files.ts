@@ -25,7 +25,7 @@ function requireAccess(path: string, depth: number): void {
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code !== 'EACCES') return;
     throw new Error(
-      `this master may not use ${path}, and has changed nothing: give it to the master's user, or run "trimast master-user root"`,
+      `this master did not start because it lacks read or write access to ${path}: make the master's user the owner, or run "trimast master-user root"`,
       { cause },
     );
   }

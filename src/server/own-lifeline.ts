@@ -10,7 +10,10 @@ export async function ownLifeline(host: string, port: number, logger: Logger): P
   try {
     return await holdLifeline(host, port);
   } catch (error) {
-    logger.warn({ reason: String(error) }, 'no lifeline: peers will take longer to notice when this process exits');
+    logger.warn(
+      { reason: String(error) },
+      'could not open the lifeline port: peers will take longer to notice when this process exits',
+    );
     return undefined;
   }
 }

@@ -17,13 +17,14 @@ export function additionalRangeProblem(network: MasterConfig['network']): string
   ];
   for (const range of additionalPodCidrs) {
     if (mergeRanges([range]).length === 0)
-      return `has ${JSON.stringify(range)}, which is not a range without host bits, such as 10.144.0.0/12`;
+      return `contains ${JSON.stringify(range)}, but each entry must be a CIDR range without host bits, such as 10.144.0.0/12`;
     if (!listOf(podCidr).some((one) => isIPv6Range(one) === isIPv6Range(range)))
-      return `has ${range}, but the cluster has no pods of that IP family`;
+      return `contains ${range}, but network.podCidr has no range of that IP family`;
     const nodeMaskSize = isIPv6Range(range) ? nodeMaskSizeIPv6 : nodeCidrMaskSize;
-    if (Number(range.split('/')[1]) > nodeMaskSize) return `has ${range}, but one node needs a /${nodeMaskSize}`;
+    if (Number(range.split('/')[1]) > nodeMaskSize)
+      return `contains ${range}, which is too small: one node needs a /${nodeMaskSize}`;
     const other = taken.find((one) => rangesOverlap(one.range, range));
-    if (other) return `has ${range}, which overlaps the ${other.what} range ${other.range}`;
+    if (other) return `contains ${range}, which overlaps the ${other.what} range ${other.range}`;
     taken.push({ range, what: 'pod' });
   }
   return undefined;

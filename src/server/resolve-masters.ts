@@ -56,13 +56,13 @@ export class MasterResolver {
       const all = await lookup(host);
       const usable = all.filter((address) => !isLoopback(address));
       const address = usable.find((one) => isIPv6(one) === ipv6) ?? usable[0];
-      if (this.#problems.delete(host)) logger.info({ host, address }, 'the name of a master can be resolved again');
+      if (this.#problems.delete(host)) logger.info({ host, address }, "a master's host name can be resolved again");
       if (address !== undefined) this.#known.set(host, address);
       return address === undefined && all.length > 0;
     } catch (error) {
       const reason = (error as NodeJS.ErrnoException).code ?? (error as Error).message;
       if (this.#problems.get(host) !== reason)
-        logger.warn({ host, reason }, 'the name of a master cannot be resolved, will be tried again');
+        logger.warn({ host, reason }, "could not resolve a master's host name; retrying");
       this.#problems.set(host, reason);
       return false;
     }

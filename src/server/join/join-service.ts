@@ -119,7 +119,8 @@ class Joining {
         return this.#order(await body<TokenOrder>());
       default: {
         const [, id] = /^DELETE \/trimast\/tokens\/([a-z2-7]+)$/.exec(route) ?? [];
-        if (id === undefined) throw new ApiError('NotFound', `this master does not serve ${pathname}`);
+        if (id === undefined)
+          throw new ApiError('NotFound', `this master does not support this request to ${pathname}`);
         requireAdministrator(exchange);
         await this.#tokens.revoke(id);
         return {};
@@ -139,7 +140,7 @@ class Joining {
     if (this.#authority) return this.#authority;
     throw new ApiError(
       'ServiceUnavailable',
-      'this master has no "signing" in its configuration, so hosts cannot join through it',
+      'this master has no CA key ("signing" in master.json), so hosts cannot join through it',
     );
   }
 
@@ -156,7 +157,10 @@ class Joining {
     await this.#tokens.check(token);
     refuse(addressProblem(address));
     if (!Array.isArray(ports) || !ports.every(isMachinePort) || typeof greeting !== 'string' || greeting.length < 16)
-      throw new ApiError('BadRequest', 'the ports or the greeting of the reachability check are invalid');
+      throw new ApiError(
+        'BadRequest',
+        "the reachability check needs a list of Trimast's standard ports and a greeting of at least 16 characters",
+      );
     const found = await Promise.all(
       [...new Set(ports)].map(async (port) => [port, await portProblem(address, port, greeting)] as const),
     );
@@ -221,7 +225,7 @@ class Joining {
     if (problem !== undefined)
       throw new ApiError(
         'Forbidden',
-        `${problem}, and a worker token cannot obtain it: use another --name or --address`,
+        `${problem}, so it cannot be claimed with a worker token: use another --name or --address`,
       );
   }
 
@@ -231,7 +235,7 @@ class Joining {
     if (token.role !== 'master')
       throw new ApiError(
         'Forbidden',
-        'the token is for workers: "trimast token create --master" makes one for masters',
+        'this token is only for workers: create a master token with "trimast token create --master"',
       );
     const { name, address } = request;
     refuse(nameProblem(name) ?? addressProblem(address));
@@ -240,7 +244,7 @@ class Joining {
     if (namesake && (await this.#isAlive(namesake.raftAddress)))
       throw new ApiError(
         'Conflict',
-        `the name "${name}" is taken: that master answers at ${splitAddress(namesake.raftAddress).host}. Give this machine another one with --name`,
+        `the name "${name}" is taken by a master that responds at ${splitAddress(namesake.raftAddress).host}. Choose another name with --name`,
       );
     const neighbour = members.find(
       (member) => member !== namesake && splitAddress(member.raftAddress).host === address,
@@ -248,12 +252,12 @@ class Joining {
     if (neighbour)
       throw new ApiError(
         'Conflict',
-        `${address} is the address of master ${neighbour.name}. If that is permanently gone, remove it first: "trimast member remove ${neighbour.name}"`,
+        `${address} is the address of master ${neighbour.name}. If that master is permanently gone, remove it first: "trimast member remove ${neighbour.name}"`,
       );
     this.#signing();
     if (namesake)
       await removeMember(namesake.id).catch((error: Error) => {
-        throw new ApiError('Conflict', `the master that had the name "${name}" cannot be removed: ${error.message}`);
+        throw new ApiError('Conflict', `the unreachable master "${name}" cannot be removed: ${error.message}`);
       });
     const id = await nextMemberId(store, () => directory.list().map((member) => member.id));
     const member = masterMember(id, name, address);
@@ -309,6 +313,6 @@ function requireAdministrator({ context: { user } }: Exchange): void {
   if (user.groups.includes(identities.mastersGroup)) return;
   throw new ApiError(
     'Forbidden',
-    `"${user.name}" is not an administrator: a member of ${identities.mastersGroup} is needed`,
+    `"${user.name}" is not an administrator: membership in the group ${identities.mastersGroup} is required`,
   );
 }

@@ -12,7 +12,7 @@ const masterName = /^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$/;
 /** Returns the problem with a host's name, if any. The name is also used in file names and certificates. */
 export function nameProblem(name: unknown): string | undefined {
   if (typeof name === 'string' && name.length <= 63 && nodeName.test(name) && masterName.test(name)) return undefined;
-  return `"${String(name)}" is not a valid machine name: use at most 63 lower-case letters, digits, "-" and ".", starting and ending with a letter or digit, as in --name worker-1`;
+  return `"${String(name)}" is not a valid machine name: use at most 63 lower-case letters, digits, "-" and ".", with a letter or digit at both ends and on both sides of each ".", as in --name worker-1`;
 }
 
 /**
@@ -35,12 +35,12 @@ export function workerProblem(
   if (namesake)
     return (
       `the name "${name}" is taken: that node is Ready, at ${addressesOf(namesake).join(', ') || 'another machine'}. ` +
-      'Give this machine another one with --name, or remove the other with "trimast leave" there'
+      'Choose another name with --name, or run "trimast leave" on that node'
     );
   for (const wanted of [address, ...moreAddresses]) {
     const neighbour = living.find((node) => hasAddress(node, wanted));
     if (neighbour)
-      return `${wanted} is the address of node ${neighbour.metadata?.name}, which is Ready: two machines cannot share it, and one machine cannot be two nodes`;
+      return `${wanted} is the address of node ${neighbour.metadata?.name}, which is Ready: two machines cannot share an address, and one machine cannot be two nodes`;
   }
   return undefined;
 }

@@ -42,7 +42,7 @@ export function portProblem(host: string, port: number, greeting: string): Promi
 }
 
 const reasons: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'refused: a firewall probably rejects incoming connections',
+  ECONNREFUSED: 'connection refused: a firewall probably rejects incoming connections',
   EHOSTUNREACH: 'the machine is unreachable',
   ENETUNREACH: 'there is no route to the machine',
 };

@@ -99,7 +99,8 @@ export class TokenRegistry {
         'this cluster does not know the token: it was revoked, expired long ago, or is mistyped',
         token.role,
       );
-    if (!isSecretOf(token.secret, record.secretHash)) throw refused('the token is mistyped', token.role);
+    if (!isSecretOf(token.secret, record.secretHash))
+      throw refused("the token's secret is wrong, so the token is probably mistyped", token.role);
     if (record.endsMs <= this.#clock.nowMs())
       throw refused(`the token expired at ${new Date(record.endsMs).toISOString()}`, record.role);
     return record;
@@ -112,5 +113,8 @@ export class TokenRegistry {
 }
 
 function refused(problem: string, role: JoinRole = 'worker'): ApiError {
-  return new ApiError('Unauthorized', `${problem}; "trimast token create --${role}" on a master makes a new one`);
+  return new ApiError(
+    'Unauthorized',
+    `${problem}; create a new token by running "trimast token create --${role}" on a master`,
+  );
 }

@@ -39,7 +39,9 @@ export function sendAuditLog(options: AuditLogOptions): void {
     await ending?.stop();
   };
   const inTurn = (step: () => void | Promise<void>): void => {
-    last = last.then(step).catch((error) => logger.warn({ err: error }, 'the audit log is not sent to log pipelines'));
+    last = last
+      .then(step)
+      .catch((error) => logger.warn({ err: error }, 'could not start or stop sending the audit log to LogPipelines'));
   };
   followSource('audit', options, (isWanted) =>
     inTurn(async () => {

@@ -42,7 +42,7 @@ export function sendEvents(
     ended.abort();
     ended = new AbortController();
     const until = AbortSignal.any([signal, ended.signal]);
-    const onFailure = (error: unknown) => options.logger.warn({ err: error }, 'Events are not sent to log pipelines');
+    const onFailure = (error: unknown) => options.logger.warn({ err: error }, 'could not send Events to LogPipelines');
     if (isWanted) void follow(client, revision, until, options).catch(onFailure);
     // Drops the stored position, so that a later pipeline gets only new Events.
     else void client.delete(leases, noteKey).catch(() => undefined);

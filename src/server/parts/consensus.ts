@@ -82,7 +82,8 @@ export async function startConsensus(
       maxBytes: valueMemoryBytes,
       keptFreeBytes,
       onDamaged: (error) => options.onStateLost(error.message),
-      onRefused: (error) => logger.warn({ err: error }, 'values stay in memory because they cannot be written to disk'),
+      onRefused: (error) =>
+        logger.warn({ err: error }, 'the store keeps its values in memory because they cannot be written to disk'),
     },
   });
   const listen = listeningAt(config.listen, self.raftAddress);
@@ -169,7 +170,9 @@ async function catchUp(
     } catch {
       if (performance.now() - warnedMs >= catchUpWarningMs) {
         warnedMs = performance.now();
-        logger.warn('still waiting for the state: it is being transferred, or no leader can reach this address');
+        logger.warn(
+          "still waiting for the cluster's state: either the transfer is in progress, or no leader can reach this address",
+        );
       }
       await new Promise((resolve) => setTimeout(resolve, catchUpPauseMs));
     }

@@ -31,7 +31,12 @@ const leaderlessPatienceMs = 500;
 export async function withdrawAsLeader(context: MasterContext, members: Members, client: ApiClient): Promise<void> {
   const withdrawn = ownAddress(context, members)
     .then((address) => withdrawEndpoint(client, address))
-    .catch((error: Error) => context.logger.info({ reason: error.message }, "the leader's endpoint was not withdrawn"));
+    .catch((error: Error) =>
+      context.logger.info(
+        { reason: error.message },
+        "could not withdraw the leader's endpoint from the Service default/kubernetes",
+      ),
+    );
   await Promise.race([withdrawn, sleep(ownWithdrawalTimeoutMs, undefined, { ref: false })]);
 }
 
@@ -55,7 +60,8 @@ export async function awaitClientsMoved(
     },
     clock: systemClock,
   });
-  if (!isWithdrawn) context.logger.info('stopping while still an endpoint of the Service kubernetes');
+  if (!isWithdrawn)
+    context.logger.info('this master is stopping while it is still a ready endpoint of the Service default/kubernetes');
   await notice;
 }
 

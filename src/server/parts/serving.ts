@@ -27,8 +27,8 @@ export function startServing({ config, load, clusterLogger: logger }: MasterCont
   });
   state.onChange(() => {
     const reason = state.staleReason();
-    if (reason === undefined) logger.info('this master is current and serves watches');
-    else logger.warn({ reason }, 'watches are closed and refused, so that clients move to another master');
+    if (reason === undefined) logger.info('this master is up to date and is serving watches');
+    else logger.warn({ reason }, 'this master is closing and refusing watches, so that clients move to another master');
   });
   return { name: 'serving', state, stop: () => stopped.abort() };
 }

@@ -121,7 +121,7 @@ export class Quarantine {
             // Another master made the change first.
             if (isReason(error, 'Conflict') || isReason(error, 'NotFound') || isReason(error, 'AlreadyExists')) return;
             entry.retryAtMs = clock.monotonicMs() + retryMs;
-            logger.warn({ record: name, error: String(error) }, 'a quarantine record was not updated, will retry');
+            logger.warn({ record: name, error: String(error) }, 'could not update a quarantine record; retrying');
           }),
         ),
       );
@@ -151,7 +151,12 @@ export class Quarantine {
       if (next) this.#set(next, undefined);
       this.#forget(name);
       if (object && record.fingerprint)
-        this.#recorder.record(object, 'Normal', 'QuarantineLifted', `The ${record.subject.loop} loop tries again`);
+        this.#recorder.record(
+          object,
+          'Normal',
+          'QuarantineLifted',
+          `The ${record.subject.loop} loop no longer skips this object`,
+        );
       return;
     }
     if (!stored) entry.record = next;

@@ -58,14 +58,20 @@ export function startWatchdog({ tracker, logger, onVerdict, ...settings }: Watch
   const workerData: WatchdogData = { ...settings, memory: activity.memory, heapLimitBytes };
   const worker = new Worker(new URL('./watchdog-thread.ts', import.meta.url), { workerData, name: 'watchdog' });
   const send = (message: ToWatchdog) => worker.postMessage(message);
-  worker.on('error', (err) => logger.error({ err }, 'the watchdog has failed: blocked loops are not detected'));
+  worker.on('error', (err) =>
+    logger.error({ err }, 'the watchdog has failed, so blocked control loops will not be detected'),
+  );
   worker.on('message', (message: FromWatchdog) => {
     if ('verdict' in message) onVerdict(message.verdict);
-    else if ('problem' in message) logger.warn(message, 'the watchdog could not sample or report');
+    else if ('problem' in message)
+      logger.warn(message, 'the watchdog could not sample the API thread or report an object that blocks it');
   });
 
   const restart = ({ subject, reason }: QuarantineRecord, reportsBefore: number, err: unknown): never => {
-    lastWords(logger).error({ subject, reason, err }, 'an object stopped a loop: quarantining it and restarting');
+    lastWords(logger).error(
+      { subject, reason, err },
+      'an object blocked or crashed a control loop: quarantining the object and restarting this master',
+    );
     activity.awaitReport(reportsBefore, reportTimeoutMs);
     return beginAnew();
   };

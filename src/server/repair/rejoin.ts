@@ -44,7 +44,7 @@ export async function rejoin(
         verdicts.judge(error);
         const details = explain(error, address);
         onRefusal(details);
-        logger.warn({ master: address, reason: details }, 'not readmitted yet');
+        logger.warn({ master: address, reason: details }, 'this master has not been readmitted to the cluster yet');
       } finally {
         client.close();
       }
@@ -61,5 +61,5 @@ export async function rejoin(
 function explain(error: unknown, address: string): string {
   const { code, details = (error as Error).message } = error as Partial<grpc.ServiceError>;
   if (code !== grpc.status.UNAVAILABLE && code !== grpc.status.DEADLINE_EXCEEDED) return details;
-  return `the request to ${address} failed (${details}). If no majority of the masters is running with its data, start them; only if their disks are permanently lost, run "trimast recover"`;
+  return `the request to ${address} failed (${details}). If fewer than a majority of the masters are running with their data, start the missing masters; only if their disks are permanently lost, run "trimast recover"`;
 }

@@ -140,8 +140,13 @@ export class MasterReadinessWatch implements MasterReadiness {
     peer.hasWarned = isBlocked;
     const verdict = endpointReadiness({ health, inactiveMs, steadyMs });
     if (!verdict || verdict.ready === peer.ready) return;
-    if (!verdict.ready) logger.warn({ master, reason: verdict.reason }, 'master withdrawn from the Service kubernetes');
-    else if (peer.ready === false) logger.info({ master }, 'master restored to the Service kubernetes');
+    if (!verdict.ready)
+      logger.warn(
+        { master, reason: verdict.reason },
+        'withdrawing a master from the endpoints of the Service default/kubernetes',
+      );
+    else if (peer.ready === false)
+      logger.info({ master }, 'restoring a master to the endpoints of the Service default/kubernetes');
     peer.ready = verdict.ready;
     for (const listener of this.#listeners) listener();
   }

@@ -46,7 +46,7 @@ export function conflicts({ current, next, masters, nodes, serviceRanges = [] }:
     );
     if (used) problems.push(`the pool ${text} contains ${used.host}, the address of ${used.owner}`);
     const range = ranges.find((one) => overlap(pool, parsePool(one)));
-    if (range) problems.push(`the pool ${text} overlaps ${range}, a range of pods or Services`);
+    if (range) problems.push(`the pool ${text} overlaps ${range}, which is a pod range or a Service range`);
   }
   const addedBefore = current.network.additionalPodCidrs ?? [];
   for (const range of added.filter((one) => !addedBefore.includes(one))) {
@@ -55,14 +55,15 @@ export function conflicts({ current, next, masters, nodes, serviceRanges = [] }:
     );
     if (used) problems.push(`the pod range ${range} contains ${used.host}, the address of ${used.owner}`);
     const other = [...pools, ...serviceRanges].find((one) => overlap(parsePool(one), parsePool(range)));
-    if (other) problems.push(`the pod range ${range} overlaps ${other}, a pool or a range of Services`);
+    if (other)
+      problems.push(`the pod range ${range} overlaps ${other}, which is a load balancer pool or a Service range`);
   }
   for (const range of addedBefore.filter((one) => !added.includes(one))) {
     const isLost = (own: string) => rangesOverlap(range, own) && !added.some((one) => rangesOverlap(one, own));
     const node = nodes.find((one) => podRanges(one).some(isLost));
     if (node)
       problems.push(
-        `the pod range ${range} must stay: node ${node.metadata!.name} uses ${podRanges(node).find(isLost)}`,
+        `the pod range ${range} cannot be removed: node ${node.metadata!.name} uses ${podRanges(node).find(isLost)}`,
       );
   }
   if (virtualAddress !== undefined && virtualAddress !== current.network.virtualAddress) {
@@ -91,13 +92,13 @@ export function disruptions({ current, next, services }: ClusterFacts): string[]
   if (before.virtualAddress !== undefined && before.virtualAddress !== after.virtualAddress)
     found.push(`kubeconfigs, image names and DNS records with ${before.virtualAddress} would stop working`);
   if (before.nodeLoadBalancers && !after.nodeLoadBalancers)
-    tell(services.filter(grantOf), "Services would lose the nodes' addresses");
+    tell(services.filter(grantOf), "these Services would lose the nodes' addresses");
   if (!isDeepStrictEqual(before.loadBalancerPools, after.loadBalancerPools)) {
     const pools = (after.loadBalancerPools ?? []).map(parsePool);
     const isOutside = ({ metadata, status }: Service) =>
       metadata?.annotations?.[holderAnnotation] !== undefined &&
       status?.loadBalancer?.ingress?.some(({ ip }) => ip !== undefined && !isInPools(pools, ip));
-    tell(services.filter(isOutside), 'Services have addresses outside the new pools');
+    tell(services.filter(isOutside), 'these Services have addresses outside the new pools');
   }
   return found;
 }

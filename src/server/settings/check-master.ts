@@ -23,7 +23,7 @@ export async function checkMaster(base: MasterConfig, current: MasterConfig, req
   if (problems.length > 0) return [...problems];
   const found: (string | undefined)[] = [];
   if (!base.signing && sharedNames(next).some((name) => !sharedNames(current).includes(name)))
-    found.push('it has no CA key ("signing" in master.json), so it cannot add names to its certificate');
+    found.push('the master has no CA key ("signing" in master.json), so it cannot add names to its certificate');
   const { virtualAddress } = next.network;
   if (virtualAddress !== undefined && virtualAddress !== current.network.virtualAddress)
     found.push(virtualAddressProblem(virtualAddress));
@@ -45,16 +45,16 @@ function podRangeProblem(range: string, known: readonly string[]): string | unde
   const subnet = Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])
     .find(({ cidr }) => cidr !== null && rangesOverlap(cidr, range) && !known.some((one) => rangesOverlap(cidr, one)));
-  return subnet && `the pod range ${range} overlaps its subnet ${subnet.cidr}`;
+  return subnet && `the pod range ${range} overlaps the master's subnet ${subnet.cidr}`;
 }
 
 function virtualAddressProblem(address: string): string | undefined {
   const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
   if (!own.some(({ cidr, internal }) => !internal && cidr !== null && rangeContains(cidr, address)))
-    return `network.virtualAddress ${address} is in none of its subnets`;
+    return `network.virtualAddress ${address} is not in any of the master's subnets`;
   const capabilities = /^CapEff:\s*(\w+)/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1] ?? '0';
   if ((BigInt(`0x${capabilities}`) & netAdminBit) !== 0n) return undefined;
-  return 'network.virtualAddress needs the capability CAP_NET_ADMIN, which this master lacks: set the address in master.json, and restart it';
+  return 'network.virtualAddress needs the capability CAP_NET_ADMIN, which this master lacks: set the address in master.json, and restart the master';
 }
 
 /** Probes the destination with the operations of a scheduled backup: list, write and delete. */
@@ -62,7 +62,7 @@ async function destinationProblem(backup: BackupConfig, request: CheckRequest): 
   const { to } = backup;
   // systemd sets this variable, and deletes a service's private /tmp when it stops.
   if (process.env.INVOCATION_ID !== undefined && /^\/(var\/)?tmp(\/|$)/.test(to) && hasPrivateTmp())
-    return `backup.to ${to} is private to the master's service, and deleted when that stops`;
+    return `backup.to ${to} is in the private temporary directory of the master's systemd service, which is deleted when the service stops`;
   const probe = async () => {
     const target = openTarget(to, to.startsWith('s3://') ? s3Settings(backup, request) : {});
     const name = `trimast-probe-${randomBytes(6).toString('hex')}`;

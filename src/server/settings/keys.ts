@@ -76,7 +76,7 @@ export function keyProblem(key: string): string | undefined {
   const similar = settingKeys.filter((one) => one.toLowerCase().includes(key.toLowerCase()));
   if (similar.length > 0) return `there is no setting ${JSON.stringify(key)}: did you mean ${similar.join(', ')}?`;
   if (fieldOf(key)) return `${key} cannot be stored in the cluster: set it in each master's master.json`;
-  return `there is no setting ${JSON.stringify(key.slice(0, 100))}: "trimast config get" lists them`;
+  return `there is no setting ${JSON.stringify(key.slice(0, 100))}: run "trimast config get" to list the settings`;
 }
 
 /** @throws Error that names the key, and never quotes credentials */
@@ -165,7 +165,7 @@ function destination(text: string): string {
 function endpoint(text: string): string {
   const url = URL.parse(text);
   if (url && /^https?:$/.test(url.protocol) && !url.username && !url.password) return text;
-  throw new Error('expected a URL without a user, such as https://s3.example.com');
+  throw new Error('expected an http or https URL without a user name or password, such as https://s3.example.com');
 }
 
 function region(text: string): string {

@@ -107,9 +107,12 @@ export class LiveSettings {
     const { config, problems } = overlay(this.base, record.values);
     const all = [...problems, ...this.#writeFiles(record)];
     if (revision > 0 && revision !== this.#revision)
-      this.#logger.info({ revision, keys: Object.keys(record.values) }, 'settings of the cluster override master.json');
+      this.#logger.info(
+        { revision, keys: Object.keys(record.values) },
+        "applying the cluster's stored settings, which override master.json",
+      );
     if (all.length > 0 && !isDeepStrictEqual(all, this.#problems))
-      this.#logger.warn({ problems: all }, 'some settings of the cluster cannot be applied');
+      this.#logger.warn({ problems: all }, "some of the cluster's stored settings cannot be applied");
     [this.#current, this.#record, this.#revision, this.#problems] = [config, record, revision, all];
     for (const listener of this.#listeners) listener();
   }

@@ -115,7 +115,7 @@ export function upkeep(
     if (!isCrossed || config.apiServer?.mutatingAdmissionPolicies) return;
     const bindings = await deactivateBindings(leaderClient);
     if (bindings.length === 0) return;
-    const message = `mutating admission policies stay off: remove the annotation ${inactiveAnnotation} to apply a binding`;
+    const message = `existing bindings of mutating admission policies stay inactive: to activate a binding, remove its annotation ${inactiveAnnotation}`;
     clusterLogger.warn({ bindings }, message);
   }
 

@@ -105,6 +105,6 @@ function jobCaller({ agents, findNode }: Agents, ended: AbortSignal): CallJob {
       });
     if (Number(response.headers['content-length']) <= maxAnswerBytes) return (await json(response)) as never;
     response.destroy();
-    throw new Error(`the response of node "${node}" has no length, or is larger than ${maxAnswerBytes} bytes`);
+    throw new Error(`the response of node "${node}" has no Content-Length, or is larger than ${maxAnswerBytes} bytes`);
   };
 }

@@ -94,7 +94,7 @@ export function workloads(
             },
             onPodCidrChange: (listener) =>
               settings.onChange(({ current }) => allPodCidrs(current.network), context.signal, listener),
-            exhaustedAdvice: 'add one with "trimast config set network.additionalPodCidrs=RANGE"',
+            exhaustedAdvice: 'add a pod range with "trimast config set network.additionalPodCidrs=RANGE"',
           },
           optionalKinds: config.apiServer,
           metrics: new MetricsClient({ usage, aggregator, user: controllerUser('horizontal-pod-autoscaler') }),
