@@ -42,7 +42,7 @@ describe.each([3, 1])('%i masters', { timeout: 300_000 }, (masters) => {
       (sum, name) => sum + readFileSync(join(cluster.dir, 'logs', `${name}.log`), 'utf8').split(text).length - 1,
       0,
     );
-  const restartCount = () => logged('quarantining it and restarting');
+  const restartCount = () => logged('quarantining the object and restarting');
   const podOf = (name: string) =>
     waitFor(`a pod of ${name}`, () => client.get(resources.pods, { namespace, name: `${name}-0` }), patienceMs);
 

@@ -144,7 +144,7 @@ test(
     await sh(`systemctl stop trimast-master; cd /var/lib/trimast/master
     mkdir -m 700 /srv/disk; mv log /srv/disk; ln -s /srv/disk/log log; systemctl start trimast-master`);
     const refused = async () =>
-      (await sh('journalctl -u trimast-master -o cat')).includes('may not use /var/lib/trimast/master/log');
+      (await sh('journalctl -u trimast-master -o cat')).includes('write access to /var/lib/trimast/master/log');
     await waitFor('the refusal', refused, 120_000);
     await trimast('master-user', 'root');
     await hasData();

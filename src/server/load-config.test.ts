@@ -35,7 +35,10 @@ test('relative paths are relative to the file', () => {
 
 test.each<[Partial<MasterConfig>, string]>([
   [{ memberId: 2 }, 'f.json: memberId is 2, which is not the id of any of the members'],
-  [{ members: [...valid.members, ...valid.members] }, 'f.json: members[1].id 1 is taken by another member'],
+  [
+    { members: [...valid.members, ...valid.members] },
+    'f.json: members[1].id is 1, which is already the id of another member',
+  ],
   [
     { members: [{ ...valid.members[0]!, apiAddress: 'x' }] },
     'f.json: members[0].apiAddress must be HOST:PORT, but is "x"',
@@ -44,7 +47,7 @@ test.each<[Partial<MasterConfig>, string]>([
   [{ lifelinePort: 65_536 }, 'f.json: lifelinePort is 65536, but must be a port'],
   [{ found: 'yes' as never }, 'f.json: found must be true or false'],
   [{ found: true, join: true }, 'f.json: found and join are both true'],
-  [{ dataDir: '' }, 'f.json: dataDir must be a text that is not empty'],
+  [{ dataDir: '' }, 'f.json: dataDir must be a non-empty string'],
   [network({ podCidr: '10.128.0.0' }), 'f.json: network.podCidr is "10.128.0.0", which is not a CIDR range'],
   [network({ serviceCidr: '10.128.4.0/24' }), 'serviceCidr 10.128.4.0/24 overlaps podCidr 10.128.0.0/16'],
   [network({ serviceCidr: '10.0.0.0/8' }), 'serviceCidr 10.0.0.0/8 overlaps podCidr 10.128.0.0/16'],
@@ -64,7 +67,7 @@ test.each<[Partial<MasterConfig>, string]>([
     bgp({ peers: [{ address: 'r1', asn: 1 }] }),
     'f.json: network.bgp.peers[0].address is "r1", which is not an IP address',
   ],
-  [bgp({}, []), 'f.json: network.bgp announces addresses of network.loadBalancerPools, which is not set'],
+  [bgp({}, []), 'f.json: network.bgp requires at least one pool in network.loadBalancerPools'],
 ])('the error names the invalid field: %j', (change, message) => {
   expect(() => load(change)).toThrow(message);
 });
@@ -83,5 +86,5 @@ test('splitAddress takes IPv4, names and bracketed IPv6', () => {
 
 test('disable accepts known component names and rejects unknown ones', () => {
   expect(load({ disable: ['scheduler', 'garbage-collector'] }).disable).toEqual(['scheduler', 'garbage-collector']);
-  expect(() => load({ disable: ['shceduler'] })).toThrow('f.json: disable names "shceduler", which is none of ');
+  expect(() => load({ disable: ['shceduler'] })).toThrow('f.json: disable contains "shceduler", which is not one of ');
 });

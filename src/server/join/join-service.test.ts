@@ -133,7 +133,7 @@ describe('tokens', () => {
 
   test.each([
     [
-      'a wrong one',
+      'a token with a wrong secret',
       async () => (await tokenFor('worker')).replace(/(\.[a-z2-7]{8}\.)[a-z2-7]{4}/, '$1aaaa'),
       'mistyped',
     ],
@@ -142,8 +142,8 @@ describe('tokens', () => {
       async () => (await tokenFor('master')).replace(/\.[a-z2-7]{8}\./, '.aaaaaaaa.'),
       'trimast token create --master',
     ],
-    ['none', async () => 'K10abc::server:xyz', 'not a valid join token'],
-    ['no text', async () => undefined as unknown as string, 'not a valid join token'],
+    ['a token in another format', async () => 'K10abc::server:xyz', 'not a valid join token'],
+    ['a missing token', async () => undefined as unknown as string, 'not a valid join token'],
   ])('%s is refused', async (_, make, message) => {
     const answer = await enrol(await make());
     expect(answer.status).toBe(401);
