@@ -9,7 +9,10 @@ const root = resolve(import.meta.dirname, '..');
 const importPattern =
   /(?:^|\n)\s*(?:import|export)\s[^'"]*?from\s+['"](\.[^'"]+)['"]|import\(\s*['"](\.[^'"]+)['"]\s*\)|(?:^|\n)import\s+['"](\.[^'"]+)['"]/g;
 
-/** The first words of a module that only preserves a released import path. Our own code must import the real module. */
+/**
+ * The first words of a module that only keeps an import path of an earlier release working. Our own code must import
+ * the real module.
+ */
 const forwardingMark = '/** @deprecated A released import path.';
 
 /**

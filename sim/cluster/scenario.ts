@@ -15,7 +15,7 @@ export interface Scenario {
   readonly restMs: number;
   readonly faults: readonly string[];
   readonly faultEveryMs: number;
-  /** The probability that a fault is injected just as a user acts. */
+  /** The probability that a fault is injected just as a user acts or a leader is elected. */
   readonly coincidence: number;
   /**
    * The probability that a user's write delays the leader's cache of that resource, or its caches of the dependent
@@ -30,7 +30,10 @@ export interface Scenario {
   /** The `terminationGracePeriodSeconds` of all pods. */
   readonly graceSeconds: number;
   readonly snapshotEveryEntries: number;
-  /** Leaves out Events, default roles and built-in custom kinds, which are more than half of the cost of a run. */
+  /**
+   * Leaves out Events, default roles and built-in custom kinds, which account for more than half of the CPU time of a
+   * run.
+   */
   readonly isLean: boolean;
 }
 

@@ -32,7 +32,7 @@ import { Users } from './users/users.ts';
 
 /** The time allowed for convergence. It is longer than every backoff and safety timer that a fault can start. */
 const settlingMs = 420_000;
-/** A rollout waits for one grace period after another, so this many are added to `settlingMs`. */
+/** The number of grace periods that are added to `settlingMs`, because a rollout waits for one after another. */
 const gracePeriods = 5;
 const startupMs = 240_000;
 /**

@@ -20,7 +20,10 @@ export interface MasterStatus {
   readonly lastTerm: number;
   /** The cluster's epoch, which rises on recovery or restore. */
   readonly epoch?: number;
-  /** The epoch that this master will start alone once all others, which have no data, have adopted it. */
+  /**
+   * The epoch that this master will start as the only voter, once all other masters, which have no data, have adopted
+   * it.
+   */
   readonly proposedEpoch?: number;
   readonly revision: number;
   /** The hash of the whole state. It is equal on replicas at the same applied index. */
@@ -43,8 +46,8 @@ export interface MasterStatus {
    */
   readonly members: readonly MasterMember[];
   /**
-   * The Raft members with their disk marks. A master without data uses them to find out whether it bootstrapped this
-   * cluster.
+   * The Raft members with the marks that identify their disks. A master without data uses them to find out whether it
+   * bootstrapped this cluster.
    */
   readonly configuration: readonly RaftPeer[];
   readonly machine?: MachineUse;

@@ -14,7 +14,10 @@ const minHeapBytes = 16 << 20;
 /** The share of the remaining heap that objects may use. Requests and the garbage collector need the rest. */
 const heapPart = 0.6;
 
-/** The quota of this master's store. A configured one is used even if it may not fit into memory, with a warning. */
+/**
+ * Returns the quota of this master's store. A configured quota above the default is used, with a warning that it may
+ * not fit into memory.
+ */
 export function storeQuota({ storeQuotaBytes }: Pick<MasterConfig, 'storeQuotaBytes'>, logger: Logger): Quota {
   const fitting = defaultQuota();
   const bytes = storeQuotaBytes ?? fitting.bytes;

@@ -1,7 +1,8 @@
 /**
  * Holds the virtual IP, which moves with the leadership, so that outside clients need no load balancer. The leader adds
  * it with a two-second lifetime and keeps renewing it. If the leader is killed, paused or hangs, the kernel removes the
- * address automatically. The next leader announces it to its neighbors at once, and so takes over even before that.
+ * address automatically. The next leader announces the address to its neighbors at once, and so takes over even before
+ * the old one expires.
  */
 import { createServer, isIPv6, type Server, type Socket } from 'node:net';
 import { delay } from '../client/backoff.ts';

@@ -1,4 +1,7 @@
-/** Decides one compare of a transaction. A range without keys counts as one missing key, as in etcd. */
+/**
+ * Evaluates one comparison of a transaction, which must hold for every key in its range. A range without keys counts as
+ * one missing key, as in etcd.
+ */
 import type { State } from './state.ts';
 import type { Compare, CompareOperator, KeyValue } from './types.ts';
 

@@ -9,7 +9,7 @@ import { isTombstone, type Version } from './version.ts';
 export class KeyHistory {
   readonly key: string;
   #newest: Version;
-  /** All but the newest, oldest first. Absent for the many keys that have one version only. */
+  /** All versions but the newest, oldest first. Absent for the many keys that have only one version. */
   #older: Version[] | undefined;
 
   constructor(first: Version) {
@@ -17,7 +17,7 @@ export class KeyHistory {
     this.#newest = first;
   }
 
-  /** A tombstone if the key is deleted. */
+  /** The newest version, which is a tombstone if the key is deleted. */
   get newest(): Version {
     return this.#newest;
   }
@@ -37,13 +37,13 @@ export class KeyHistory {
     this.#newest = version;
   }
 
-  /** Returns the version that was current at `revision`. */
+  /** Returns the version that was current at `revision`, or undefined if the key did not exist then. */
   at(revision: number): Version | undefined {
     const version = this.#newest.modRevision <= revision ? this.#newest : this.#olderAt(revision);
     return version === undefined || isTombstone(version) ? undefined : version;
   }
 
-  /** Returns the version before this one, unless it was compacted. */
+  /** Returns the version before `version`, or undefined if there is none or it was compacted. */
   before(version: Version): Version | undefined {
     if (version === this.#newest) return this.#older?.at(-1);
     const older = this.#older ?? [];

@@ -75,7 +75,10 @@ export class LeaseClock {
     return expired;
   }
 
-  /** Returns the leases that had no renewal or checkpoint for `ageMs`, with their remaining time. */
+  /**
+   * Returns up to `maxLeases` unexpired leases that had no renewal or checkpoint for `ageMs`, with their remaining
+   * time.
+   */
   unrecorded(ageMs: number, maxLeases: number): (SeenLease & { readonly remainingMs: number })[] {
     const nowMs = this.#nowMs();
     const leases: (SeenLease & { readonly remainingMs: number })[] = [];

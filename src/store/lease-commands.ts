@@ -15,7 +15,8 @@ export interface LeaseChange {
 type LeaseCommand = Extract<Command, { readonly type: `lease-${string}` }>;
 
 /**
- * @throws StoreError lease-exists, lease-ttl-too-large, lease-not-found, invalid, no-space; the state is then unchanged
+ * @throws StoreError lease-exists, lease-ttl-too-large, lease-not-found, invalid or no-space. The state is then
+ * unchanged.
  */
 export function applyLeaseCommand(state: State, command: LeaseCommand, observer: Observer): ApplyResult {
   const { leases } = state;

@@ -1,4 +1,4 @@
-/** All limits of the store. */
+/** The store's fixed limits and default timeouts. */
 
 /** The maximum size of a value. */
 export const maxValueBytes = 1.5 * 1024 * 1024;
@@ -9,7 +9,7 @@ export const maxKeyBytesOfFormat2 = 4 * 1024;
 /** The maximum size of an encoded command. */
 export const maxCommandBytes = 8 * 1024 * 1024;
 /**
- * The maximum number of compares, and of operations per branch, in a transaction. Including nested transactions, the
+ * The maximum number of comparisons, and of operations per branch, in a transaction. Including nested transactions, the
  * total may be three times this.
  */
 export const maxTransactionItems = 4_096;
@@ -50,6 +50,6 @@ export const maxWatches = 100_000;
 export const maxRevisionWaiters = 10_000;
 /** The default timeout of `waitForRevision`. */
 export const defaultRevisionWaitMs = 3_000;
-/** The maximum number of commands and bytes in one log entry. */
+/** The maximum number of commands and bytes in a batch, which is one log entry. */
 export const maxBatchCommands = 1_024;
 export const maxBatchBytes = 512 * 1024;

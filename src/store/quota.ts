@@ -28,7 +28,7 @@ const minDefaultQuotaBytes = 32 * 1024 ** 2;
 export const reservedBytes = 512 * 1024 ** 2;
 /**
  * The store's share of the remaining memory. Large values stay in memory, a follower that installs a snapshot holds two
- * states at once, and garbage adds up to half of that. The rest is for requests.
+ * states at once, and garbage adds up to half as much again. The rest is for requests.
  */
 export const memoryPart = 0.25;
 /** The store's share of the heap limit. */

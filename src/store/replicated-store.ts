@@ -251,8 +251,8 @@ export class ReplicatedStore implements Store {
   async keepAlive(ids: readonly bigint[], options: WriteOptions = {}): Promise<(number | undefined)[]> {
     const { state, leaseClock } = this.#machine;
     const leads = this.#attached().leadership().isLeader;
-    // On the leader, an expired lease is already being revoked, and a renewal would most likely lose that race. Report
-    // it as gone now, so that its holder can react.
+    // On the leader, skips expired leases and reports them as gone, so that their holders can react at once. Such a
+    // lease is about to be revoked, and a renewal would most likely lose that race.
     const living = ids.filter((id) => {
       const lease = state.leases.get(id);
       return !leads || (lease !== undefined && leaseClock.remainingMs(lease) > 0);

@@ -118,7 +118,7 @@ function* blocks(parts: Iterable<Uint8Array>, blockBytes: number, reusesMemory: 
       length += size;
       part = part.subarray(size);
       if (length < maxWritten) continue;
-      // Copy the rest, because the part's memory may be reused while this generator is suspended.
+      // Copies the rest, because the part's memory may be reused while this generator is suspended.
       part = Buffer.from(part);
       yield seal();
       if (!reusesMemory) block = Buffer.allocUnsafeSlow(blockBytes);

@@ -19,8 +19,8 @@ import { isTombstone, Version } from './version.ts';
 export const firstRevision = 1;
 
 /**
- * The approximate overhead of a version and of a key. They affect the replicated usage, so all replicas must use the
- * same values.
+ * The approximate memory overhead of a version and of a key. It is part of the reported usage, which must be equal on
+ * all replicas.
  */
 const versionOverheadBytes = 130;
 const keyOverheadBytes = 120;
@@ -177,7 +177,7 @@ export class State {
     return { current, previous };
   }
 
-  /** Returns the tombstone. */
+  /** Deletes the key at `revision`, and returns its tombstone. */
   delete(key: string, revision: number): Version {
     const history = this.#keys.get(key);
     assert(history?.current, 'cannot delete a key that does not exist', { key });
@@ -192,8 +192,8 @@ export class State {
   }
 
   /**
-   * Skips revisions after a restore from backup, past any that clients may have seen in the lost state. Watchers of
-   * earlier revisions must list again.
+   * Advances the revision after a restore from backup, past any revision that clients may have seen in the lost state.
+   * Watchers of earlier revisions must list again.
    */
   skipTo(revision: number): void {
     assert(revision > this.#revision, 'the revision must increase', { from: this.#revision, to: revision });

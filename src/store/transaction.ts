@@ -20,7 +20,7 @@ interface Decided {
   readonly nested: readonly Decided[];
 }
 
-/** @throws StoreError key-not-found, lease-not-found, compacted, future-revision; the state is then unchanged */
+/** @throws StoreError key-not-found, lease-not-found, compacted or future-revision. The state is then unchanged. */
 export function applyTransaction(
   state: State,
   transaction: Transaction,

@@ -9,7 +9,10 @@
 /** `value` may be a getter, so do not spread or clone the object. */
 export interface KeyValue {
   readonly key: string;
-  /** Every access returns the same array, so it can be used as a cache key. */
+  /**
+   * Repeated accesses return the same array until the store moves the value or drops it from memory, so the array can
+   * serve as a cache key.
+   */
   readonly value: Uint8Array;
   /** The value's length, available without reading the value. If absent, use `value.length`. */
   readonly length?: number | undefined;
@@ -29,7 +32,10 @@ export interface KeyRange {
 
 export type CompareOperator = '=' | '!=' | '<' | '>';
 
-/** Must hold for every key in the range. A missing key has no value, and 0 as its version, revisions and lease. */
+/**
+ * A condition that must hold for every key in the range. A missing key has no value, and 0 as its version, revisions
+ * and lease.
+ */
 export type Compare = KeyRange &
   (
     | {
@@ -63,7 +69,10 @@ export interface DeleteOperation extends KeyRange {
 
 export interface SortOrder {
   readonly target: 'key' | 'version' | 'createRevision' | 'modRevision' | 'value';
-  /** 'none' means key order. With another target it means ascending, but applied after the limit, as in etcd. */
+  /**
+   * With the target `key`, 'none' means key order. With another target it means ascending, but only the first `limit` +
+   * 1 keys are sorted, as in etcd.
+   */
   readonly order: 'none' | 'ascend' | 'descend';
 }
 
@@ -95,8 +104,9 @@ export type Operation =
   | { readonly type: 'transaction'; readonly transaction: Transaction };
 
 /**
- * Evaluated at its position in the log: `success` runs if every compare holds, otherwise `failure`. Nested compares are
- * evaluated before any write. A key may be put only once (error `duplicate-key`). Ranges see the earlier writes.
+ * Evaluated at its position in the log: `success` runs if every comparison holds, otherwise `failure`. Nested
+ * comparisons are evaluated before any write. A key may be put only once (error `duplicate-key`). Range operations see
+ * the transaction's earlier writes.
  */
 export interface Transaction {
   readonly compare: readonly Compare[];
@@ -108,7 +118,10 @@ export interface RangeAnswer {
   readonly items: readonly KeyValue[];
   /** Whether the limit cut off further keys. */
   readonly more: boolean;
-  /** The total number of keys in the range, ignoring the limit and the revision bounds. */
+  /**
+   * The total number of keys in the range, ignoring the limit and the revision bounds. With `uncounted`, it may be too
+   * low.
+   */
   readonly count: number;
 }
 
@@ -216,7 +229,7 @@ export type StoreErrorCode =
   | 'fenced'
   /** A paused watch fell behind the compacted revision. */
   | 'slow'
-  /** The write was certainly not applied. */
+  /** The store cannot serve the call now. If the call was a write, it was certainly not applied. */
   | 'unavailable'
   /** The write may or may not have been applied. */
   | 'unknown-outcome'
@@ -323,8 +336,8 @@ export interface Store {
   waitForRevision(revision: number, options?: CallOptions): Promise<void>;
   /**
    * @throws StoreError (by rejection) fenced, unavailable, unknown-outcome, too-large, too-many-operations,
-   * duplicate-key, key-not-found,
-   *   lease-not-found, no-space, compacted, future-revision (of a range in it), invalid
+   * duplicate-key, key-not-found, lease-not-found, no-space, invalid; or compacted or future-revision for a range
+   * operation
    */
   transact(transaction: Transaction, options?: WriteOptions): Promise<TransactionResult>;
   /**
@@ -339,7 +352,7 @@ export interface Store {
    */
   watch(request: WatchRequest, handlers: WatchHandlers): Watch;
   /**
-   * Drops the versions that were superseded at or before `revision`. It is replicated through the log.
+   * Drops the versions that were superseded at or before `revision`. The compaction is replicated through the log.
    *
    * @throws StoreError compacted, future-revision
    */
@@ -365,7 +378,7 @@ export interface Store {
    * event loop turn are batched.
    */
   keepAlive(ids: readonly bigint[], options?: WriteOptions): Promise<(number | undefined)[]>;
-  /** Reads this replica's state. Returns undefined for an unknown lease. */
+  /** Returns the lease's TTL and remaining time according to this replica, or undefined for an unknown lease. */
   timeToLive(id: bigint, withKeys?: boolean): LeaseTimes | undefined;
   leases(): readonly Lease[];
 

@@ -44,7 +44,7 @@ it.each([
             one.held = false;
           }
           if (pick % 7 === 0) memory.emptySparse();
-          // Yield, so that slabs are written to the file while others are filled, read and emptied.
+          // Yields, so that slabs are written to the file while others are filled, read and emptied.
           if (options && pick % 16 === 0) await new Promise((resolve) => setImmediate(resolve));
         }
         if (options && held.length > 200)
@@ -66,7 +66,7 @@ it('held values take little more memory than their size, whichever other values 
   const count = 20_000;
   for (let i = 0; i < count; i++) {
     versions.push(versionOf(memory, Buffer.alloc(500, i)));
-    // Release nine of ten values in scattered order, so the rest are left among gaps.
+    // Releases nine of ten values in scattered order, so the rest are left among gaps.
     if (i >= 1_000 && i % 10 !== 0) {
       const gone = versions.splice((i * 7919) % versions.length, 1)[0]!;
       memory.release(gone);

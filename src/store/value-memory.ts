@@ -23,12 +23,12 @@ const maxSharedPart = 1 / 8;
  * at most 32 bytes for each.
  */
 const maxSlabVersions = 4_096;
-/** A slab is emptied below this live fraction. At 0.7, each byte is moved about twice and at most 30 % is wasted. */
-const minLivePart = 0.7;
 /**
- * A slab in the file is emptied below this live fraction. It is lower, because disk space is cheap and moving is
- * expensive.
+ * When less than this fraction of a slab is live, its values are moved out. At 0.7, each byte is moved about twice and
+ * at most 30 % is wasted.
  */
+const minLivePart = 0.7;
+/** Like `minLivePart`, for a slab in the file. It is lower, because disk space is cheap and moving is expensive. */
 const minLivePartOnDisk = 0.4;
 /** The maximum number of sparse slabs that wait for the end of a compaction, which bounds the work of its last step. */
 const maxSparseSlabs = 384;
@@ -325,8 +325,8 @@ function isSparse({ live, used, memory, versions }: Slab): boolean {
 }
 
 /**
- * Returns the padded size. Both `used` and `live` count it, or a full slab of tiny values would look sparse and be
- * moved forever.
+ * Returns the space that a value takes in a slab, with its checksum and padding. Both `used` and `live` count this
+ * size, or a full slab of tiny values would look sparse and be moved forever.
  */
 function placeOf(length: number): number {
   return (valueHeadBytes + length + 3) & ~3;

@@ -138,7 +138,7 @@ export class WatchHub {
     const revision = batch.at(-1)!.current.modRevision;
     for (const [group, events] of parts) {
       const shared: WatchBatch = { events, revision, encodings: [] };
-      // Iterate over a copy, because a handler may cancel, pause or start any watch.
+      // Iterates over a copy, because a handler may cancel, pause or start any watch.
       for (const watcher of [...group.watchers]) if (watcher.phase === 'live') this.#deliver(watcher, shared);
     }
   }

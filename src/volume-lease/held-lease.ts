@@ -37,7 +37,7 @@ export class HeldLease {
 
   take({ askedMs, epoch, granted }: LeaseAnswer, hasVolumes: boolean): void {
     if (epoch !== this.#epoch) {
-      // Ignore a late response to a request that is no newer than the one that established the current epoch.
+      // Ignores a late response to a request that is no newer than the one that established the current epoch.
       if (askedMs <= this.#begunMs) return;
       // A different epoch means that the lease was revoked. Everything mounted under it must be released before the new
       // epoch is adopted.

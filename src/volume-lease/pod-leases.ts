@@ -1,7 +1,7 @@
 /**
- * Tracks which pods of a node depend on its lease, and whether they may use their volumes now. The agent checks
- * {@link PodLeases.isUsable} before it mounts or starts anything for such a pod, and repeatedly while the pod runs. A
- * process that was suspended thus notices an expired lease before it does harm. Pure.
+ * Tracks which pods of a node depend on its lease, and whether they may use their volumes now. Before the agent mounts
+ * or starts anything for such a pod, and repeatedly while the pod runs, it checks {@link PodLeases.isUsable}. A process
+ * that was suspended thus notices an expired lease before it does harm. Pure.
  */
 import type { LeaseAnswer, LeaseAsk } from './answer.ts';
 import { HeldLease, type HeldLeaseState } from './held-lease.ts';

@@ -49,7 +49,7 @@ export function planTakeover<P extends LeasedPod>(view: TakeoverView<P>): Takeov
     return leftMs > 0 ? { do: 'wait', leftMs } : { do: 'free', volumes: [...used] };
   }
   const free = record.volumes ?? [];
-  // Record the volumes before their pods are deleted, because only the pods identify them.
+  // Records the volumes before their pods are deleted, because only the pods identify them.
   if ([...used].some((volume) => !free.includes(volume)))
     return { do: 'free', volumes: [...new Set([...free, ...used])] };
   const volumes = free.filter((volume) => attached.includes(volume));

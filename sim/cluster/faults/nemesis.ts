@@ -30,8 +30,8 @@ export class Nemesis {
   }
 
   /**
-   * Called when a user acts or a leader is elected, also the first one. May inject a fault at the same moment, because
-   * bugs tend to appear when a fault interrupts work in progress.
+   * Called when a user acts or a leader (including the first) is elected. May inject a fault at about the same time,
+   * because bugs tend to appear when a fault interrupts work in progress.
    */
   mayInterrupt(): void {
     const { events, prng, scenario } = this.#world;

@@ -23,7 +23,10 @@ const applicationOf = ({ metadata }: Pod) => `${metadata?.namespace}/${metadata?
 const podsOf = (history: History, application: string) =>
   history.pods.filter((pod) => applicationOf(pod) === application);
 
-/** Returns how many pods must stay healthy. A budget that depends on a workload that controls no pod yields 0. */
+/**
+ * Returns how many pods must stay healthy. Returns 0 if the budget is relative to a workload's size, and that workload
+ * is gone or controls no pod.
+ */
 function minimumOf(history: History, budget: PodDisruptionBudget): number {
   const { minAvailable, maxUnavailable } = budget.spec!;
   if (typeof minAvailable === 'number') return minAvailable;

@@ -71,8 +71,9 @@ function isAwaitingItsUser(history: History, object: TypedObject): boolean {
 }
 
 /**
- * Whether the pod has a legitimate reason not to run: its claim is gone or being deleted, another pod uses the volume,
- * or no node has capacity for it.
+ * Whether the pod has a legitimate reason not to run. For a pod with a claim: another ready pod uses the claim, the
+ * claim is being deleted, or it is gone and no StatefulSet will recreate it. For a pod without a claim: the pod is
+ * unscheduled, and no eligible node has enough free CPU.
  */
 function cannotRun(history: History, pod: Pod): boolean {
   const [path] = claimsOf(pod);

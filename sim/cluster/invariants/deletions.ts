@@ -13,7 +13,7 @@ import type { World } from '../world.ts';
 /** Resources that are deleted without a request: Events expire, and an IPAddress is deleted with its Service. */
 const selfRemoving = new Set(['events', 'ipaddresses']);
 
-/** The kinds that each controller may delete. Other invariants judge whether it had a reason. */
+/** The kinds that each controller may delete. Other invariants check whether each such deletion was justified. */
 const deletableKinds: Readonly<Record<string, readonly string[]>> = {
   'deployment-controller': ['ReplicaSet'],
   'replicaset-controller': ['Pod'],
@@ -34,11 +34,13 @@ export function checkDeletions(world: World): void {
   const orphans = new Map<string, ReadonlySet<string>>();
 
   /**
-   * The UIDs of owners whose foreground deletion has begun. A dependent that does not block it may be deleted after the
-   * finalizer is gone.
+   * The UIDs of owners whose foreground deletion has begun. A dependent without `blockOwnerDeletion` may still be
+   * deleted after the owner's finalizer is gone.
    */
   const inForeground = new Set<string>();
-  /** The UIDs of the StatefulSets and pods whose claims go with them, according to a retention policy. */
+  /**
+   * The UIDs of the StatefulSets and pods whose deletion also deletes their claims, according to a retention policy.
+   */
   const takesClaims = new Set<string>();
   /** The UIDs of the pods whose Node has been missing or out of service. */
   const abandoned = new Set<string>();

@@ -10,8 +10,8 @@ import type { World } from '../world.ts';
 
 const sampleMs = 500;
 /**
- * How early an eviction may occur. This allows for rounding, and for another node's status change that is not written
- * yet.
+ * How long before the end of the toleration time an eviction is accepted. This allows for rounding, and for a change in
+ * another node's readiness that is not written yet.
  */
 const slackMs = 5_000;
 /** An eviction that was decided because of a taint may be committed up to this long after the taint was removed. */

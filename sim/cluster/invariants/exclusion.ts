@@ -40,7 +40,10 @@ export class Exclusion {
     events.at(bootCheckMs, () => this.#awaitBoot(machine, podUid));
   }
 
-  /** Whether faults may have kept the machine from a quorum for the whole time that its agent waits after a boot. */
+  /**
+   * Whether faults may have kept the machine from reaching a quorum of masters for all of `MASTER_WAIT_MS`, the time
+   * that its agent waits for a master after a boot.
+   */
   #mayBeCutOff(machine: Machine, offAtMs: number): boolean {
     const { events, masters, nemesis } = this.#world;
     if (events.nowMs - offAtMs < MASTER_WAIT_MS) return false;

@@ -46,8 +46,8 @@ export class Rest {
     if (resource === 'leases') return true;
     if (resource === 'nodes') return this.#isRareHeartbeat(change);
     if (resource !== 'events') return false;
-    // Allows Events to expire. While a pod cannot run, also allows new Events about anything but Nodes, because the
-    // reason is reported repeatedly.
+    // Allows Events to expire. While some pod is not ready, also allows writes of Events about anything but Nodes,
+    // because the reason why it cannot run is reported repeatedly.
     const isStuck = this.#world.history.pods.some((pod) => isActive(pod) && !isReady(pod));
     return after === undefined || (isStuck && (after as Event).involvedObject.kind !== 'Node');
   }

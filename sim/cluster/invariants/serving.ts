@@ -26,7 +26,7 @@ interface Watcher {
   next: number;
   /** The revision to resume from, or undefined to start at the present. */
   seen: number | undefined;
-  /** Whether the watch is open and has delivered every change that is two seconds old. */
+  /** Whether the watch is open and has delivered every change that is at least two seconds old. */
   isCurrent: boolean;
 }
 

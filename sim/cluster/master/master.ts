@@ -55,7 +55,10 @@ export class Master extends Host {
     this.grpc = new GrpcServer();
   }
 
-  /** Wraps Raft so that some proposals are refused, and others fail with an unknown outcome. */
+  /**
+   * Wraps Raft so that, during the `failing-writes` fault, some proposals are refused and others fail with an unknown
+   * outcome.
+   */
   #unreliable(raft: RaftNode<ApplyResult>): Proposer<ApplyResult> {
     const { prng, nemesis } = this.world;
     return {

@@ -137,7 +137,7 @@ export class ContainerRuntime implements Runtime {
     return sleep(this.#machine.world.prng.integer(0, mostMs));
   }
 
-  /** Reports that the agent ends the running containers that match. */
+  /** Notifies the `Exclusion` invariant that the agent is about to stop the running containers that match. */
   #stopping(matches: (container: RuntimeContainer) => boolean): void {
     for (const container of this.#containers.values())
       if (container.state === 'running' && matches(container))

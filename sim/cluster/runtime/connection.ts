@@ -9,7 +9,7 @@ const connectTimeoutMs = 2_000;
 interface End {
   readonly host: Host;
   readonly lane: Lane;
-  /** The messages that this end has sent and that are not delivered yet. */
+  /** The messages that this end has sent and that the other end has not received yet. */
   readonly unsent: (() => void)[];
   readonly resetListeners: Set<() => void>;
   isClosed: boolean;

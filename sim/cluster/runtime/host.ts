@@ -71,7 +71,7 @@ export abstract class Host implements LaneOwner {
   }
 }
 
-/** The host whose process is running. */
+/** Returns the host of the simulated process that is executing the current code. */
 export function currentHost(): Host {
   const owner = currentLane()?.owner;
   assert(owner instanceof Host, 'no simulated process is running');

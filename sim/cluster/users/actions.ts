@@ -34,8 +34,8 @@ const isRelated = (one: TypedObject, other: TypedObject) =>
   pathOf(one) === pathOf(other) || isOwnedBy(one, other) || isOwnedBy(other, one);
 
 /**
- * Builds an action that acts on one random object, preferably one that is related to the users' focus. Each kind is
- * equally likely, however many objects it has.
+ * Builds an action that acts on one random object, preferably one that is related to `users.focus`. Each kind is
+ * equally likely, however many objects it has. If there is no candidate, the action creates a workload instead.
  */
 function onOne(
   kinds: readonly GroupVersionResource[],
@@ -117,8 +117,9 @@ async function taint(users: Users): Promise<void> {
 }
 
 /**
- * Deletes the Node of a machine that runs, and later restarts its agent, which registers again. No other fault hits the
- * machine meanwhile, because nothing can protect the pods that an unreachable machine without a Node still runs.
+ * Deletes the Node of a running machine, and later restarts its agent, which registers again. No other fault hits the
+ * machine meanwhile: if it became unreachable while it has no Node, its pods would keep running beside their
+ * replacements.
  */
 async function deleteLiveNode(users: Users): Promise<void> {
   const { prng, history, machines, nemesis } = users.world;
@@ -200,7 +201,7 @@ export const actions: Readonly<Record<string, Action>> = {
     return users.delete(pods, pod, { gracePeriodSeconds: 0 });
   }),
 
-  /** Evicts all pods of one application at once. */
+  /** Evicts all pods that have the same `app` label as a random pod, at once. */
   evict: onOne([pods], (users, [, pod]) => {
     const alike = users.world.history.pods.filter(
       ({ metadata }) => metadata?.labels?.app === pod.metadata?.labels?.app,

@@ -1,4 +1,4 @@
-/** The objects that users create. Names repeat on purpose. */
+/** The objects that users create. Names are reused on purpose. */
 import type { PodSpec, PodTemplateSpec } from '../../../src/api/generated/types/core-v1.ts';
 import { type GroupVersionResource, type KubernetesObject, resources } from '../../../src/api/types.ts';
 import type { Prng } from '../../../src/lib/prng.ts';

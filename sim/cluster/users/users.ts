@@ -68,7 +68,7 @@ export class Users extends Host {
       if (!master.plane) throw new ApiError('ServiceUnavailable', 'the master is starting');
       return send(master.plane.adminClient);
     }).catch((error: unknown) => {
-      // An action whose request is malformed would never test anything.
+      // Fails the run, because an action whose request is malformed would never test anything.
       if (isReason(error, 'Invalid') || isReason(error, 'BadRequest')) this.world.fail(error);
       throw error;
     });

@@ -19,7 +19,8 @@ export function writeLocalCopy(base: MasterConfig, values: SettingValues, creden
   const files = settingsFiles(base);
   const named = [base.backup?.s3?.credentialsFile, base.backup?.s3?.caFile];
   const keep = (file: string, content: string | undefined) => {
-    // Removes the file unless master.json names it, which it may after it was restored from a keys file.
+    // Removes the file unless master.json refers to it, which can be the case if master.json was restored from a keys
+    // file.
     if (content === undefined) return named.includes(file) || rmSync(file, { force: true });
     return (existsSync(file) && readFileSync(file, 'utf8') === content) || writeDurably(file, content, 0o600);
   };

@@ -25,7 +25,7 @@ export function settingsFiles({
 
 export interface Overlaid {
   readonly config: MasterConfig;
-  /** The invalid combinations. `config` has the affected features turned off. */
+  /** Describes unknown keys and invalid combinations of settings. In `config`, the affected features are turned off. */
   readonly problems: readonly string[];
 }
 
@@ -45,7 +45,7 @@ export function overlay(base: MasterConfig, values: SettingValues): Overlaid {
     problems.push('backup.to needs backup.schedule');
   if (backup?.schedule === undefined || backup.to === undefined) delete merged.backup;
   else {
-    // As in `init`, a new schedule does not delete manual backups.
+    // As with `init`, adding a backup schedule keeps manual backups by default.
     if (!base.backup && backup.keepManual === undefined) put(merged, 'backup.keepManual', true);
     if ('backup.schedule' in values || 'backup.to' in values) put(merged, 'backup.notBefore', null);
   }

@@ -7,7 +7,8 @@ import type { LiveSettings } from './live-settings.ts';
 export interface RestartingLoop {
   readonly name: string;
   /**
-   * An urgent loop starts at once with this replica's settings. Other loops first wait for all acknowledged changes.
+   * Whether the loop starts at once with this replica's settings. Otherwise it first waits until this replica has
+   * applied all acknowledged changes.
    */
   readonly urgent?: boolean;
   /** Returns the settings that the loop depends on. */

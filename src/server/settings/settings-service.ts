@@ -43,7 +43,10 @@ export interface SettingsServiceOptions {
   masters(): readonly Peer[];
   /** Sends a request to a master: a POST if there is a body, otherwise a GET. */
   ask<T extends object>(master: Peer, path: string, body?: object): Promise<T | Absence>;
-  /** Whether the cluster's feature level allows cluster settings, so that no master can run a version without them. */
+  /**
+   * Whether the cluster's feature level is high enough for cluster settings. If so, no master can run a version that
+   * ignores them.
+   */
   isSupported(): boolean;
   /** Returns the work that this master still has to do to apply its current settings. */
   pending(): readonly string[];
@@ -86,7 +89,10 @@ export class SettingsService {
     };
   }
 
-  /** `onPlanned` gets a description without credentials, for the audit log. @throws ApiError */
+  /**
+   * Validates and stores a change. `onPlanned` gets a description without credentials, for the audit log.
+   * @throws ApiError if the change is rejected
+   */
   async change(request: ChangeRequest, user: string, onPlanned: (text: string) => void): Promise<ChangeAnswer> {
     const { settings, logger } = this.#options;
     await settings.sync();
@@ -132,7 +138,7 @@ export class SettingsService {
     if (!force) refuse(disruptions(facts), 'Add --force to accept that');
   }
 
-  /** Has every master check the change. Returns the names of those that did not respond. */
+  /** Has every master check the change. Returns the names of the masters that did not respond. */
   async #checkMasters({ record: { values }, changed, credentials }: PlannedChange): Promise<string[]> {
     const request: CheckRequest = { values, changed, credentials };
     const answers = await this.#askAll(() => this.check(request), checkPath, request);

@@ -1,4 +1,4 @@
-/** The messages of `trimast config`, and the record that holds a cluster's settings. */
+/** The request and response types of `trimast config`, and the record that holds a cluster's settings. */
 
 export const settingsPath = '/trimast/settings';
 /** These two routes are used only between masters. */

@@ -32,8 +32,8 @@ const essentialKinds: ReadonlySet<string> = new Set([
 const openingBrace = 0x7b;
 
 /**
- * `load` is the usage relative to the nearest limit, at least 1. `stored` returns a key's current value.
- * `hasRoomForPods` allows new pods of controllers to use the reserve.
+ * `load` is the highest ratio of usage to limit, at least 1. `stored` returns a key's current value. With
+ * `hasRoomForPods`, new pods that have a controller are admitted while `load` is below `reserveLoad`.
  */
 export function isAdmittedWhenFull(
   transaction: Transaction,

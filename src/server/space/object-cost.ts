@@ -48,8 +48,8 @@ export function objectCost(key: string, valueBytes: number): Cost {
   const kind = kindOfKey(key);
   if (kind === 'core/events' || isInternalKind(kind)) return { heapBytes: storeBytes, spilledBytes };
   const isWhole = !metadataOnly.has(kind) && builtInGroup.test(kind.slice(0, kind.indexOf('/')));
-  // If only metadata is cached, a small object counts in full because it may be all metadata, and a large one not at
-  // all because it is mostly data.
+  // If only metadata is cached, a small object counts with its full size, because it may be all metadata. A large
+  // object's content does not count, because it is mostly data.
   const contentBytes = isWhole ? decodedFactor * valueBytes : spilledBytes;
   return { heapBytes: storeBytes + cacheBytes + (extraBytes.get(kind) ?? 0) + contentBytes, spilledBytes };
 }

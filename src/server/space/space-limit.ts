@@ -15,7 +15,7 @@ export const memoryPerHeapByte = 2;
  * as much again.
  */
 const memoryPerValueByte = 3;
-/** `status` and `doctor` warn from this share of the nearest limit. */
+/** `status` and `doctor` warn once usage reaches this fraction of the quota or of the memory limit. */
 const warningLoad = 0.8;
 /**
  * The memory load up to which controllers may still create pods. It is below `reserveLoad`, because a master that

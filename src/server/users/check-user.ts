@@ -31,8 +31,8 @@ export function requestProblem({ name, role, namespaces, groups, lifeMs }: UserR
 }
 
 /**
- * Returns why a name cannot be revoked. The masters' own kubeconfig is protected, so that administrators cannot all be
- * locked out.
+ * Returns why a name cannot be revoked, or undefined if it can. The user of the masters' own kubeconfig is protected,
+ * so that administrators cannot all be locked out.
  */
 export function revocationProblem(name: string, caller: string): string | undefined {
   if (name === '' || name.length > maxRevokedNameLength)

@@ -1,4 +1,4 @@
-/** The JSON messages of `/trimast/users` and `/trimast/nodes` on the API port, for administrators. */
+/** The JSON requests and responses of `/trimast/users` and `/trimast/nodes` on the API port, for administrators. */
 
 export const usersPath = '/trimast/users';
 /** DELETE /trimast/nodes/NAME?force=true: revokes the node and deletes its Node object. */

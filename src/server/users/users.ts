@@ -97,7 +97,7 @@ export class Users {
     if (problem !== undefined) throw new ApiError('BadRequest', problem);
     await store.linearizable();
     const known = store.get(prefix + name);
-    // A misspelt name must not look like a success.
+    // Fails for an unknown name, so that a typo does not look like a successful revocation.
     if (!known && !force)
       throw new ApiError(
         'NotFound',
@@ -155,7 +155,10 @@ export class Users {
   }
 }
 
-/** Nodes and masters can rejoin under the same name, so their revocation records do not show their current status. */
+/**
+ * Whether the name is that of a node or master. These are not listed, because they can rejoin under the same name, so a
+ * revocation record does not show their current status.
+ */
 function isMember(name: string): boolean {
   return name.startsWith(identities.nodeUserPrefix) || name.startsWith(identities.masterUserPrefix);
 }

@@ -16,8 +16,8 @@ import type { WriteTracker } from './write-tracker.ts';
 /** The limits on catch-up passes. A pre hook may hold a lock in a database, so few passes run between the hooks. */
 const maxPasses = { beforeHooks: 10, betweenHooks: 3 };
 /**
- * Catch-up passes stop once one takes no longer than this and is within its share of the pause limit. After half of the
- * allowed passes, the share alone decides.
+ * Catch-up passes stop once a pass takes no longer than this and is within `trialShare.pass` of the pause limit. After
+ * half of the allowed passes, only the second condition applies.
  */
 const shortPassMs = 1_000;
 /**
@@ -54,7 +54,10 @@ export interface CopyLimits {
   readonly around: Around;
 }
 
-/** Resolves to whether the copy shares blocks with the image. @throws PauseError, or what a step throws */
+/**
+ * Resolves to whether the copy shares blocks with the image.
+ * @throws PauseError if the pause limit cannot be met, or the error of a step
+ */
 export async function copyWithinPause(steps: CopySteps, limits: CopyLimits): Promise<boolean> {
   const { maxPauseMs, canReflink, around } = limits;
   if (canReflink) {

@@ -1,4 +1,4 @@
-/** Validates the CSI volume capabilities that a local disk can support. */
+/** Checks whether a local volume supports the requested CSI volume capabilities. */
 import { VolumeCapability_AccessMode_Mode as Mode, type VolumeCapability } from '../../gen/csi/v1/csi_pb.ts';
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/status.ts';
 

@@ -1,4 +1,4 @@
-/** Which parts of an image were written, according to the kernel's `block_rq_complete` events. Pure. */
+/** Records which parts of an image were written, according to the kernel's `block_rq_complete` events. Pure. */
 
 export interface ByteRange {
   readonly offset: number;

@@ -1,4 +1,4 @@
-/** The system's tools for file systems and loop devices. */
+/** Runs the host's tools for file systems and loop devices. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { dependentCommand } from '../../lib/process/dependent-process.ts';

@@ -1,4 +1,4 @@
-/** The CSI Controller service, which creates, lists and deletes volumes and snapshots. */
+/** The CSI Controller service, which manages volumes and snapshots and reports the available capacity. */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import {

@@ -20,7 +20,7 @@ import { Snapshots } from './snapshots.ts';
 import { Transfers } from './transfers.ts';
 import { Volumes } from './volumes.ts';
 
-/** The interval between searches for holes in volume images. */
+/** How often volume images are checked for holes, which are then allocated. */
 const reallocateMs = 60_000;
 
 export interface LocalStorageOptions {
@@ -45,7 +45,7 @@ export interface LocalStorage {
   stop(): void;
 }
 
-/** @throws Error when it cannot listen */
+/** @throws Error if the driver cannot listen on its sockets */
 export async function startLocalStorage(options: LocalStorageOptions): Promise<LocalStorage> {
   const { nodeName, logger, socket, registrationSocket } = options;
   const pool = new Pool(options);

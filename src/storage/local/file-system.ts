@@ -31,7 +31,10 @@ export function inodeCount(image: string): Promise<number> {
   return readSuperblock(image, superblock.inodes);
 }
 
-/** Replays the journal of an image that was not unmounted cleanly, as its next mount would. It must not be mounted. */
+/**
+ * Replays the journal of an image that was not unmounted cleanly, as its next mount would. The image must not be
+ * mounted.
+ */
 export async function replayJournal(image: string): Promise<void> {
   const isClean = async () => ((await readSuperblock(image, superblock.incompatibleFeatures)) & needsRecovery) === 0;
   if (await isClean()) return;
@@ -52,8 +55,8 @@ async function readSuperblock(image: string, field: number): Promise<number> {
 export async function mountImage(image: string, target: string, options: readonly string[]): Promise<void> {
   // Disables discards and lazy inode table zeroing, which a loop device would turn into holes in the image.
   const all = ['loop', ...options, 'nodiscard', 'noinit_itable'];
-  // Forces read-write, because otherwise mount would reuse the read-only loop device of a backup that is ending, and
-  // give pods a read-only volume.
+  // Forces read-write unless the options include `ro`. Otherwise mount would reuse the read-only loop device of a
+  // backup that is ending, and give pods a read-only volume.
   const access = options.some((flags) => flags.split(',').includes('ro')) ? [] : ['--read-write'];
   const mount = () => run('mount', [...access, '-t', 'ext4', '-o', all.join(','), image, target]);
   await mount().catch(async (error) => {
@@ -65,7 +68,7 @@ export async function mountImage(image: string, target: string, options: readonl
   });
 }
 
-/** Grows the file system to fill its device or image. A mounted one needs CAP_SYS_RESOURCE. */
+/** Grows the file system to fill its device or image. Growing a mounted file system needs CAP_SYS_RESOURCE. */
 export async function growFileSystem(device: string): Promise<void> {
   await run('resize2fs', [device]);
 }

@@ -1,4 +1,4 @@
-/** Tests freezes of real file systems, including when their owners die. */
+/** Tests freezes of real file systems, including when the agent or the guard process dies. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';

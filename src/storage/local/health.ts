@@ -20,7 +20,7 @@ export async function problemsOf({ disk, record }: Found<VolumeRecord>): Promise
   for (const { path } of record.isBlock ? [] : await loopDevicesOf(image)) {
     const device = basename(path);
     const log = `See "dmesg | grep ${device}" on its node`;
-    // The count is stored in the superblock until e2fsck has run.
+    // The error count stays in the superblock until e2fsck has run.
     if ((await counter(device, 'errors_count')) > 0) {
       const message = `its file system has errors. ${log}, stop its pods and run "e2fsck -f ${image}" there`;
       problems.push({ status: Health.DATA_LOSS, reason: 'FileSystemErrors', message });

@@ -55,8 +55,8 @@ export async function allocatedBytes(path: string): Promise<number> {
 }
 
 /**
- * The default pause limit, used for CSI snapshots and clones. A user is waiting for those, so it allows a whole copy
- * under the freeze even on a slow disk.
+ * Determines the default pause limit for CSI snapshots and clones: a base time, plus time in proportion to the image's
+ * size. A user is waiting for the result, so the limit allows a whole copy under the freeze even on a slow disk.
  */
 const patientPause = { baseMs: 60_000, bytesPerMs: 5_000 };
 
@@ -68,9 +68,9 @@ export interface CopyOptions extends Partial<Pick<CopyLimits, 'around' | 'hasRoo
 
 /**
  * Makes a point-in-time copy of an image, and resolves to whether the two share their blocks. `mountPoint` is where the
- * image's file system is mounted, if it is. The copy is synced after the thaw.
+ * image's file system is mounted, if it is. Unless `isDurable` is false, the copy is synced after the thaw.
  *
- * @throws PauseError, or Error if the image may have changed during the copy
+ * @throws PauseError if the pause limit cannot be met, or Error if the image may have changed during the copy
  */
 export async function copyImage(
   from: string,

@@ -63,7 +63,7 @@ export async function attachLoop(image: string): Promise<LoopDevice> {
   return made;
 }
 
-/** A device that is still open is detached on its last close. */
+/** Detaches the device. If it is still open, the kernel detaches it on its last close. */
 export async function detachLoop({ path }: LoopDevice): Promise<void> {
   await run('losetup', ['--detach', path]);
 }

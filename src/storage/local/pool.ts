@@ -139,8 +139,9 @@ export class Pool {
   }
 
   /**
-   * Sets a reservation to as much as the disk has, up to `mostBytes`. Resolves to false if that is less than
-   * `leastBytes`. The caller removes the reservation from the disk.
+   * Sets a reservation to all the space that is available on the disk, up to `mostBytes`. Resolves to false, and
+   * changes nothing, if less than `leastBytes` is available. The caller must later remove the reservation from the
+   * disk.
    */
   reserve(
     disk: Disk,

@@ -1,4 +1,4 @@
-/** The disk is the source of truth: an image whose record is lost or damaged is still a volume. */
+/** Rebuilds a volume's record from its image, so that a lost or damaged record does not lose the volume. */
 import { open } from 'node:fs/promises';
 import type { VolumeRecord } from './records.ts';
 

@@ -25,7 +25,7 @@ export async function writeSeal(image: string, reader: string | undefined): Prom
   await folder.sync().finally(() => folder.close());
 }
 
-/** @throws GrpcError FAILED_PRECONDITION */
+/** @throws GrpcError FAILED_PRECONDITION if the volume is sealed */
 export async function refuseSealed(image: string): Promise<void> {
   const reader = await readSeal(image);
   if (reader === undefined) return;

@@ -12,10 +12,13 @@ const mib = 1024 ** 2;
 export const minVolumeBytes: number = 16 * mib;
 /** The default size for a request that specifies none. */
 const usualBytes = 1024 * mib;
-/** Sizes are whole blocks of a device. */
+/** Sizes are multiples of this block size. */
 const blockBytes = 4096;
 
-/** `atLeast` is the size that the volume's data needs. @throws GrpcError OUT_OF_RANGE */
+/**
+ * `atLeast` is the size that the volume's data needs.
+ * @throws GrpcError OUT_OF_RANGE if the range is invalid or no suitable size is within it
+ */
 export function chooseSize({ required, limit }: SizeRange, atLeast: number = minVolumeBytes): number {
   if (required < 0 || limit < 0 || !Number.isSafeInteger(required) || !Number.isSafeInteger(limit))
     throw new GrpcError(grpcStatus.outOfRange, 'the size is not a valid number of bytes');

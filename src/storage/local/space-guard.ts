@@ -9,7 +9,10 @@ import { startGuard } from './guard-process.ts';
 
 const mib = 1024 ** 2;
 export const leastRoomForChangesBytes = 256 * mib;
-/** The safety margin that must last until the guard reacts: three quarters of the reservation, up to this much. */
+/**
+ * The upper bound on the safety margin, which is otherwise three quarters of the reservation. The margin absorbs the
+ * writes that happen before the guard reacts.
+ */
 const maxMarginBytes = 4096 * mib;
 
 const guarding = `

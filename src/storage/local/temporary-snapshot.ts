@@ -31,7 +31,7 @@ export interface SnapshotParts {
 }
 
 export interface SnapshotOptions {
-  /** If absent, the long limit of a CSI snapshot applies. */
+  /** If absent, the longer default pause limit of CSI snapshots applies. */
   readonly maxPauseMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -44,8 +44,9 @@ export interface TemporarySnapshot {
 }
 
 /**
- * The data that `use` has read is valid only if the returned promise resolves. The snapshot never leaves the
- * `unfinished` directory, so if the driver is killed, the next start removes it and thaws the volume.
+ * Takes a snapshot and runs `use` with it. The data that `use` has read is valid only if the returned promise resolves.
+ * The snapshot never leaves the `unfinished` directory, so if the driver is killed, the next start removes it and thaws
+ * the volume.
  *
  * @throws NoRoomError, PauseError, ReadOnlyError
  */
@@ -103,7 +104,7 @@ export async function withTemporarySnapshot<T>(
   }
 }
 
-/** Resolves to why a snapshot of the volume would not fit once the volume is full, if that is so. */
+/** Resolves to the reason why a snapshot would not fit if the volume were full, or to undefined if it would fit. */
 export async function snapshotShortage(pool: Pool, found: Found<VolumeRecord>): Promise<string | undefined> {
   const { capacityBytes } = found.record;
   const isShared = await sharesBlocks(found);
@@ -145,7 +146,7 @@ async function dataBytes(image: string): Promise<number> {
   return writtenBytes(image);
 }
 
-/** Prefers the volume's own disk. The caller must hold the volume's lock. */
+/** Chooses the disk for the snapshot, preferring the volume's own. The caller must hold the volume's lock. */
 async function chooseDisk({ pool, volumes }: SnapshotParts, found: Found<VolumeRecord>) {
   if (await sharesBlocks(found)) return { disk: found.disk, isShared: true };
   const image = found.disk.volumes.imageOf(found.record.id);

@@ -32,7 +32,10 @@ export class Transfers {
     this.#turns = turns;
   }
 
-  /** @throws GrpcError if the volume may be on a disk that is missing */
+  /**
+   * Whether this node has the volume.
+   * @throws GrpcError if the volume was not found and a disk is missing
+   */
   async has(id: string): Promise<boolean> {
     if (await this.#pool.volume(id)) return true;
     this.#pool.requireAllDisks();
@@ -95,7 +98,10 @@ export class Transfers {
     });
   }
 
-  /** Runs `use` with a temporary snapshot of a moment during the call of `take`. See {@link withTemporarySnapshot}. */
+  /**
+   * Runs `use` with a temporary snapshot, which shows the volume at a moment when `around` was running its `take`
+   * callback. See {@link withTemporarySnapshot}.
+   */
   withSnapshot<T>(
     id: string,
     around: AroundSnapshot,

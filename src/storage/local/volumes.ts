@@ -40,7 +40,7 @@ export class Volumes {
     this.#turns = turns;
   }
 
-  /** @throws GrpcError NOT_FOUND, or FAILED_PRECONDITION while it may be on a disk that is missing */
+  /** @throws GrpcError NOT_FOUND, or FAILED_PRECONDITION if the volume was not found and a disk is missing */
   async find(id: string): Promise<Found<VolumeRecord>> {
     const found = await this.#pool.volume(id);
     if (found && (await found.disk.volumes.hasImage(id))) return found;
@@ -57,7 +57,7 @@ export class Volumes {
     return present;
   }
 
-  /** @throws GrpcError as {@link find} */
+  /** @throws GrpcError in the same cases as {@link find} */
   setClaim(id: string, claim: ClaimName): Promise<void> {
     return this.#turns.run(id, async () => {
       const { disk, record } = await this.find(id);
@@ -77,8 +77,8 @@ export class Volumes {
   }
 
   /**
-   * Deleting a volume that does not exist succeeds. @throws GrpcError FAILED_PRECONDITION when it is in use or a disk
-   * is missing
+   * Deleting a volume that does not exist succeeds.
+   * @throws GrpcError FAILED_PRECONDITION if the volume is in use, or if it was not found and a disk is missing
    */
   delete(id: string): Promise<void> {
     return this.#turns.run(id, async () => {
@@ -118,7 +118,7 @@ export class Volumes {
       const image = disk.volumes.imageOf(id);
       const bytes = chooseSize(size, record.capacityBytes);
       if (bytes === record.capacityBytes) {
-        // An earlier attempt may have been interrupted after it updated the record.
+        // Completes an earlier attempt, which may have been interrupted after it updated the record.
         await growImage(image, bytes);
         await allocateImage(image);
         return record;

@@ -94,7 +94,7 @@ async function startTrace(image: string, deviceNumber: string): Promise<number> 
   const [major = 0, minor = 0] = deviceNumber.split(':').map(Number);
   const settings = {
     buffer_size_kb: Math.max(leastBufferKibPerCpu, Math.floor(bufferKib / Math.max(1, cpus().length))),
-    // Omits process names, which pods control.
+    // Omits process names from the trace, because pods can set them to any text.
     'options/context-info': 0,
     [`${event}/filter`]: `dev == ${major * 2 ** 20 + minor} && !(rwbs ~ "R*")`,
     [`${event}/enable`]: 1,

@@ -146,7 +146,7 @@ function rangeOf(contents: Contents, range: KeyRange & RangeOptions) {
   const count = all.length;
   if (range.countOnly) return { items: [], count, more: false };
   const bounded = minModRevision || maxModRevision || minCreateRevision || maxCreateRevision;
-  // Without a sort order, only limit + 1 items are read and sorted.
+  // Without a sort order or revision bounds, only limit + 1 items are read and sorted.
   const early = limit > 0 && !bounded && (!sort || sort.order === 'none');
   let items = (early ? all.slice(0, limit + 1) : all).filter(
     (item) =>
