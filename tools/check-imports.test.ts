@@ -8,7 +8,7 @@ test('a directory may import from itself and from the directories in its rule', 
   expect(check('src/api/a.ts', `import { x } from './b.ts';\nimport type { y } from '../lib/y.ts';`)).toEqual([]);
 });
 
-test('any other import is a violation, in every import syntax', () => {
+test('an import that no rule allows is a violation, also as a re-export, dynamic import or side-effect import', () => {
   expect(check('src/api/a.ts', `import { x } from '../raft/x.ts';`)).toEqual(['src/raft/x.ts']);
   expect(check('src/api/a.ts', `export {\n  x,\n} from '../raft/x.ts';`)).toEqual(['src/raft/x.ts']);
   expect(check('src/api/a.ts', `const x = await import('../raft/x.ts');`)).toEqual(['src/raft/x.ts']);
@@ -20,7 +20,7 @@ test('a directory may import from a subdirectory with stricter rules, but not th
   expect(check('src/raft/core/raft.ts', `import { x } from '../node.ts';`)).toEqual(['src/raft/node.ts']);
 });
 
-test('the installer and the local cluster share only the host directory', () => {
+test('the installer may import from the host directory but not from the local cluster, and the host directory not from the installer', () => {
   const crossings = (file: string, target: string) =>
     checkImports(new Map([[file, `import { x } from '${target}';`]]), { 'src/cli': [] }).length;
   expect(crossings('src/cli/install/a.ts', '../local-cluster/x.ts')).toBe(1);

@@ -23,7 +23,7 @@ describe('the simulated cluster', { timeout: 300_000 }, () => {
   const thread = new ClusterThread([known]);
   afterAll(() => thread[Symbol.asyncDispose]());
 
-  test('keeps every invariant in seeds 1 to 3, and gives the same result with and without tracing', async () => {
+  test('keeps every invariant in seeds 1 to 3, and gives the same result for seed 1 with and without tracing', async () => {
     const results: RunResult[] = [];
     for (const seed of [1, 2, 3]) results.push(await thread.run({ seed }));
     expect(results.flatMap(({ seed, failure }) => (failure ? `${seed}: ${failure}` : []))).toEqual([]);

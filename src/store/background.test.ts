@@ -84,7 +84,7 @@ describe('verifyHash', () => {
   });
 });
 
-it('markHash records the same hash at the same log index on every replica', async () => {
+it('markHash records the same hash and log index on a replica that replays the log, and keeps only the last 64 marks', async () => {
   const { store, proposer } = createMemoryStore();
   await put(store, 'a');
   const before = store.stateHash();

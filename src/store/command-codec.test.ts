@@ -95,7 +95,7 @@ it('the encoding of a command is stable, so that stored logs stay readable', () 
   );
 });
 
-it('a truncated, extended or bit-flipped command is rejected or decodes as another well-formed command', async () => {
+it('a truncated or extended command is rejected, and a bit-flipped one is rejected or decodes as another well-formed command', async () => {
   for (let i = 0; i < sample.length; i++) expect(() => decodeCommand(sample.subarray(0, i))).toThrow(StoreError);
   expect(() => decodeCommand(Buffer.concat([sample, Buffer.from([0])]))).toThrow(StoreError);
   await fc.assert(

@@ -118,7 +118,7 @@ describe('a lease', () => {
     expect(store.timeToLive(7n)?.remainingSeconds).toBeGreaterThanOrEqual(7);
   });
 
-  it('keeps its checkpointed remaining time when all members restart', async () => {
+  it('keeps its checkpointed remaining time on a replica that restarts from the log or from a snapshot', async () => {
     const { store, proposer, stateMachine, lead, pass } = leading();
     lead(1);
     await store.grantLease({ id: 7n, ttlSeconds: 100 });
@@ -160,7 +160,7 @@ describe('a lease', () => {
     expect(store.timeToLive(7n)).toBeDefined();
   });
 
-  it('detaches a key that is put with no lease or another one, unless ignoreLease is set', async () => {
+  it('loses a key that is deleted or put with another lease or none, but keeps one that is put with ignoreLease', async () => {
     const { store } = createMemoryStore();
     await store.grantLease({ id: 1n, ttlSeconds: 60 });
     await store.grantLease({ id: -2n, ttlSeconds: 60 });
@@ -213,7 +213,7 @@ describe('lease requests', () => {
   });
 });
 
-it('share a log entry if they are renewals in one event loop turn, and each caller gets its own result', async () => {
+it('share one log entry if they are renewals in the same event loop turn, and each caller gets its own result', async () => {
   const { store, proposer } = leading();
   await store.grantLease({ id: 1n, ttlSeconds: 10 });
   await store.grantLease({ id: 2n, ttlSeconds: 20 });

@@ -11,7 +11,7 @@ function quotaUnder(limitBytes: number): number {
   return defaultQuota().bytes;
 }
 
-test('the default quota follows the cgroup limit, and is never zero', () => {
+test('the default quota follows the cgroup limit, and is at least 32 MiB', () => {
   expect(quotaUnder(1_024 * mib)).toBe(128 * mib);
   expect(quotaUnder(200 * mib)).toBe(32 * mib);
 });

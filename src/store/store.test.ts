@@ -164,7 +164,7 @@ describe('transactions', () => {
 });
 
 describe('range', () => {
-  it('pages in byte order, and reports more and count', async () => {
+  it('pages in byte order, and reports the total count and whether more keys follow', async () => {
     const { store } = createMemoryStore();
     for (const key of ['b/2', 'a', 'b/\u00ff', 'b/1', 'c']) await put(store, key, key);
     await remove(store, 'c');
@@ -219,7 +219,7 @@ describe('watch', () => {
     expect(other.events.map((event) => event.current.key)).toEqual(['p/1', 'p/1', 'p/2']);
   });
 
-  it('waits for a revision in the future', async () => {
+  it('delivers nothing before a start revision that is in the future', async () => {
     const { store } = createMemoryStore();
     const seen = recorder();
     store.watch({ key: 'k', startRevision: 3 }, seen.handlers);
@@ -250,7 +250,7 @@ describe('watch', () => {
   });
 
   it.each([3, 2])(
-    'resumes at the compacted revision with all its events if the format keeps tombstones (format %i)',
+    'resumes at the compacted revision with all its events; after a restore, only if the format keeps tombstones (format %i)',
     async (format) => {
       const { store, stateMachine } = createMemoryStore({ knownFormat: () => format });
       await put(store, 'a', '1');

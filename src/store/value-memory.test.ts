@@ -60,7 +60,7 @@ it.each([
   );
 });
 
-it('held values take little more memory than their size, whichever other values were released', () => {
+it('held values take less than twice their size in memory after most other values were released in scattered order', () => {
   const memory = new ValueMemory();
   const versions: Version[] = [];
   const count = 20_000;
@@ -97,7 +97,7 @@ describe('a compaction that releases values from all slabs in turn', () => {
 
   it('moves no value that it releases later', () => expect(compact(4_000).movedInVain).toBe(0));
 
-  it('leaves little work for its final step, however large it is', () =>
+  it('has freed most of the memory before its final step', () =>
     expect(compact(80_000).beforeEnd).toBeLessThan((80_000 * 200) / 4));
 });
 
@@ -129,7 +129,7 @@ describe('with a file', () => {
     expect(readdirSync(dir)).toEqual([]);
   });
 
-  it('keeps up with a thread that fills many slabs in each turn of its event loop', async () => {
+  it('writes many slabs per call if they are filled in one event loop turn', async () => {
     const space = onDisk();
     const writing = vi.spyOn(space.file, 'write');
     const memory = new ValueMemory(space);
@@ -150,7 +150,7 @@ describe('with a file', () => {
     expect(Buffer.compare(first.value, kept)).toBe(0);
   });
 
-  it('caches a value read from disk for a limited time', async () => {
+  it('caches a value read from disk until many other values have been read', async () => {
     const versions = (await fill(new ValueMemory(onDisk()), 4_000)).filter(isOnDisk);
     const [first] = versions;
     const value = first!.value;

@@ -43,7 +43,7 @@ test('a compressed batch with a wrong length, truncated data or nested compressi
   for (const bytes of wrong) expect(() => splitBatch(bytes)).toThrow('malformed');
 });
 
-test('large batches are compressed once all members support it, with a pause after an incompressible batch', async () => {
+test('large batches are compressed once all members support it, except for the 8 batches after an incompressible one', async () => {
   let isKnown = false;
   const { store, proposer } = createMemoryStore({ mayCompress: () => isKnown });
   const isCompressed = async (value: (key: string) => string) => {
@@ -67,7 +67,7 @@ test('large batches are compressed once all members support it, with a pause aft
   expect(Buffer.from(other.store.get('h')!.value).toString()).toBe(alike('h'));
 });
 
-test('writes of one turn share an entry, and each has its own revision and result', async () => {
+test('writes of one event loop turn share a log entry, and each has its own revision and result', async () => {
   const { store, proposer } = createMemoryStore();
   const guarded: Transaction = {
     compare: [{ key: 'a', target: 'version', operator: '=', operand: 1 }],

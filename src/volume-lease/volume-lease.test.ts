@@ -9,7 +9,7 @@ const nodeWith = (record?: LeaseRecord) => ({
   metadata: { uid: 'u', ...(record && { annotations: { [recordAnnotation]: JSON.stringify(record) } }) },
 });
 
-it('a lease is granted unless it is revoked or the node holds volumes from an earlier epoch', () => {
+it('a lease is granted unless it is revoked, the Node is gone, or the node holds volumes from an earlier epoch', () => {
   const ask = { askedMs: 5, epoch: '' };
   expect(answerAsk(ask, nodeWith())).toEqual({ askedMs: 5, epoch: 'u', granted: true });
   expect(answerAsk({ ...ask, epoch: 'u' }, nodeWith()).granted).toBe(true);

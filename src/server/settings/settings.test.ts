@@ -123,7 +123,7 @@ test.each([
   expect(settings.revision).toBe(0);
 });
 
-test('an added pod range can be widened, and removed only when no node uses it', async () => {
+test('an added pod range can be widened unless it overlaps a Service range, and removed only when no node uses it', async () => {
   const key = 'network.additionalPodCidrs';
   client.seed(serviceCidrs, { metadata: { name: 'more' }, spec: { cidrs: ['198.19.0.0/24'] } });
   await set({ [key]: '198.18.0.0/24' });
@@ -151,7 +151,7 @@ test('a master that is too old or reports a problem blocks a change, but one tha
   expect(settings.current.backup?.keep).toBe(9);
 });
 
-test('of two concurrent changes, the later one fails instead of overwriting the other', async () => {
+test('a change fails instead of overwriting another change that was stored while it was being checked', async () => {
   peer = async () => {
     peer = async () => ({ problems: [] });
     await set({ 'backup.keep': '5' });
@@ -161,7 +161,7 @@ test('of two concurrent changes, the later one fails instead of overwriting the 
   expect(settings.record.values).toEqual({ 'backup.keep': 5 });
 });
 
-test('a change that takes an address away from a Service needs force', async () => {
+test('a change that takes an address away from a Service needs --force', async () => {
   await set({ 'network.loadBalancerPools': '198.51.100.0/28' });
   client.seed(resources.services, {
     metadata: { namespace: 'shop', name: 'web', annotations: { [holderAnnotation]: 'worker' } },
@@ -172,14 +172,14 @@ test('a change that takes an address away from a Service needs force', async () 
   expect((await set(request, { force: true })).changed).toHaveLength(1);
 });
 
-test('a removed API name is retired unless it is built in, and can be added again', async () => {
+test('a replaced API name is retired, and is no longer retired once it is used again', async () => {
   await set({ apiNames: 'New.Example' });
   expect(certificateNames(settings)).toMatchObject({ shared: ['new.example'], retired: ['old.example'] });
   await change({ unset: ['apiNames'] });
   expect(certificateNames(settings).retired).toEqual(['new.example']);
 });
 
-test('S3 credentials are tried first, kept in a Secret, and never shown', async () => {
+test('S3 credentials are tested before they are stored in a Secret, and appear in neither the settings nor the audit log', async () => {
   vi.useFakeTimers({ toFake: ['setInterval'] });
   settings.follow(store, end.signal);
   const s3 = new TestS3Server();

@@ -26,7 +26,7 @@ test.each([
   expect([admits(1), admits(2)]).toEqual([inReserve, beyond]);
 });
 
-test("etcd clients' puts are refused when full, also in nested transactions", () => {
+test("an etcd client's put in a nested transaction is refused when the store is full", () => {
   const transaction = put('/theirs', json());
   expect(isAdmittedWhenFull({ compare: [], success: [{ type: 'transaction', transaction }] }, 1, () => json())).toBe(
     false,
@@ -54,7 +54,7 @@ test('small objects hit the memory limit long before the quota, and deletions fr
   expect(restarted.memoryLoad(store.usage())).toBe(limit.memoryLoad(store.usage()));
 });
 
-test('from 80 % usage a warning lists the largest kinds, and a full store still accepts pods that have a controller', async () => {
+test('from 80 % usage a warning lists the largest kinds, and a full store accepts pods that have a controller until its reserve is used up', async () => {
   const limit = new SpaceLimit({ memoryBytes: 2 ** 30, heapBytes: 2 ** 30 });
   const { store } = createMemoryStore({ quota: { bytes: 1_000_000, heapBytes: 2 ** 30, refusal: limit.refusal } });
   limit.follow(store);

@@ -111,7 +111,7 @@ describe.skipIf(!canMount)('local volume driver', () => {
     return point;
   }
 
-  test.each(['new', 'sparse'])('a %s volume can be written after others have filled its disk', async (kind) => {
+  test.each(['new', 'sparse'])('a %s volume can be written after other files have filled its disk', async (kind) => {
     const disk = await useSmallDisk();
     const volumeId = await driver.createVolume('claim', 64n);
     if (kind === 'sparse') {
@@ -155,7 +155,7 @@ describe.skipIf(!canMount)('local volume driver', () => {
     expect((await driver.controller.unary(getCapacity, {})).availableCapacity).toBeLessThan(128n * mib);
   });
 
-  test('committed capacity counts against the disk even if nothing is written', async () => {
+  test("a volume's capacity counts against the disk even if nothing is written", async () => {
     const disk = await useSmallDisk();
     const room = async () => Number((await driver.controller.unary(getCapacity, {})).availableCapacity);
     const half = BigInt(Math.floor((await room()) / 2 / 1024 ** 2));
@@ -189,7 +189,7 @@ describe.skipIf(!canMount)('local volume driver', () => {
     expect(Number(usage[0]!.total)).toBeGreaterThan(96 * 1024 ** 2);
   });
 
-  test('a clone is independent of its source', async () => {
+  test('a write to a clone does not change its source', async () => {
     const volumeId = await driver.createVolume('claim', 32n);
     const place = await driver.mount(volumeId);
     writeFileSync(join(place, 'file'), 'common');
@@ -262,7 +262,7 @@ describe.skipIf(!canMount)('local volume driver', () => {
     expect(statSync(place).mode & 0o7777).toBe(0o777);
   });
 
-  test('staging a volume again does not remount it while a pod uses it, even if it cannot grow online', async () => {
+  test('a grown volume that is in use can be staged again, and its file system grows only if online growth is possible', async () => {
     const volumeId = await driver.createVolume('claim', 32n);
     const place = await driver.mount(volumeId);
     writeFileSync(join(place, 'file'), 'kept');
@@ -299,7 +299,7 @@ describe.skipIf(!canMount)('local volume driver', () => {
     'csi.storage.k8s.io/pvc/name': name,
   });
 
-  test('a volume remembers its claim', async () => {
+  test("ListVolumes reports a volume's claim, and a changed claim survives a restart", async () => {
     const request = { name: 'pvc-1', volumeCapabilities: [asDevice], capacityRange: { requiredBytes: 16n * mib } };
     const { volume } = await driver.controller.unary(createVolume, { ...request, parameters: claimNamed('data') });
     const context = { 'csi.storage.k8s.io/pv/name': 'pvc-1', volumeMode: 'Block' };

@@ -32,7 +32,7 @@ describe.skipIf(!canMount)('a CSI snapshot on a disk without reflinks', () => {
     return driver.controller.unary(Controller.method.createSnapshot, { name: 'one', sourceVolumeId });
   }
 
-  test('has a creation time later than all the writes that it holds', async () => {
+  test('has a creation time that is not before the end of the first copy pass', async () => {
     let lastWriteMs = 0;
     const { snapshot } = await takeSnapshot(async () => {
       lastWriteMs = Date.now();
