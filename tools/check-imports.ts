@@ -83,7 +83,7 @@ if (import.meta.main) {
   }
   const violations = checkImports(files, rules);
   for (const { file, imports } of violations)
-    console.error(`${file} must not import ${imports} (tools/import-rules.json)`);
+    console.error(`${file} must not import ${imports} (see tools/import-rules.json and tools/check-imports.ts)`);
   console.log(`imports: ${files.size} files, ${violations.length} violations`);
   process.exit(violations.length === 0 ? 0 : 1);
 }

@@ -61,6 +61,7 @@ if (import.meta.main) {
   );
   const commit = process.argv[2]!;
   const missing = missingExports(readRelease(commit), readModules(root)).filter((name) => !(name in withdrawn));
-  for (const name of missing) console.error(`${name} was released in ${commit}: export it again from that path`);
+  for (const name of missing)
+    console.error(`${name} was exported by release ${commit}, but is now missing: export it again from that path`);
   process.exitCode = missing.length === 0 ? 0 : 1;
 }

@@ -14,9 +14,11 @@ const exceptions: Readonly<Record<string, string>> = {
   'src/registry/blobs/blob-folder.ts': 'syncs a layer and its checksums with one pass over their directories',
   'src/log-agent/': 'rotates logs, which are not synced themselves',
   'src/apiserver/audit/log-file.ts': 'rotates a log, which is not synced itself',
-  'src/node-agent/volumes/atomic-writer.ts': 'is on the path of a pod start; the files are rewritten after a reboot',
-  'src/node-agent/volumes/lease/volume-leases.ts': 'must not wait for a stalled disk; the files serve one boot only',
-  'src/cli/local-cluster/lock.ts': 'a lock ends with its process',
+  'src/node-agent/volumes/atomic-writer.ts':
+    'a sync would slow down pod starts, and the files are rewritten after a reboot',
+  'src/node-agent/volumes/lease/volume-leases.ts':
+    'must not wait for a stalled disk, and the files are not needed after a reboot',
+  'src/cli/local-cluster/lock.ts': 'a lock file is meaningless once its process has exited',
 };
 
 const fsImport = /import\s+([^;'"]*?)\s+from\s+'(?:node:)?fs(?:\/promises)?'/g;
@@ -37,7 +39,9 @@ if (import.meta.main) {
     .filter((file) => !Object.keys(exceptions).some((prefix) => file.startsWith(prefix)))
     .filter((file) => usesRename(readFileSync(join(root, file), 'utf8')));
   for (const file of violations)
-    console.error(`${file} renames with node:fs: use replaceFile or renameDurably of src/lib/fs/durable-file.ts`);
+    console.error(
+      `${file} uses rename from node:fs: use replaceFile or renameDurably from src/lib/fs/durable-file.ts instead`,
+    );
   console.log(`renames: ${violations.length} violations`);
   process.exit(violations.length === 0 ? 0 : 1);
 }

@@ -22,7 +22,11 @@ export function storeQuota({ storeQuotaBytes }: Pick<MasterConfig, 'storeQuotaBy
   const fitting = defaultQuota();
   const bytes = storeQuotaBytes ?? fitting.bytes;
   const sizes = { quotaBytes: bytes, defaultBytes: fitting.bytes, memoryLimitBytes: memoryLimitBytes() };
-  if (bytes > fitting.bytes) logger.warn(sizes, 'storeQuotaBytes is above the default: memory may run out first');
+  if (bytes > fitting.bytes)
+    logger.warn(
+      sizes,
+      "storeQuotaBytes is above the default for this master's memory: memory may run out before the quota is reached",
+    );
   else logger.info(sizes, 'store quota');
   return { ...fitting, bytes };
 }

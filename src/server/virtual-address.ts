@@ -61,7 +61,7 @@ export async function holdVirtualAddress(options: VirtualAddressOptions): Promis
       if (round === 0) logger.info({ address, dev }, 'this master has the virtual address');
       if (round++ < announcedRounds) await tellNeighbours(dev);
     } catch (error) {
-      logger.warn({ address, err: error }, 'the virtual address could not be kept, will be tried again');
+      logger.warn({ address, err: error }, 'could not set up or renew the virtual address; retrying');
     }
     await delay(clock, renewMs, signal);
   }
@@ -94,7 +94,7 @@ function listen({ address, port, logger }: VirtualAddressOptions, accept: (socke
     server.once('error', reject);
     server.listen({ host: address, port }, () => {
       server.off('error', reject);
-      server.on('error', (error) => logger.error({ err: error }, 'the socket of the virtual address failed'));
+      server.on('error', (error) => logger.error({ err: error }, 'the listener on the virtual address failed'));
       resolve(server);
     });
   });

@@ -46,7 +46,10 @@ export function applyCommand(
 ): ApplyResult {
   const { term } = position;
   if (command.fenceTerm !== undefined && command.fenceTerm !== term)
-    return refuse('fenced', `written under term ${command.fenceTerm}, but the log is at term ${term}`);
+    return refuse(
+      'fenced',
+      `the write was proposed for term ${command.fenceTerm}, but reached the log in term ${term}`,
+    );
   try {
     switch (command.type) {
       case 'transaction':
@@ -71,7 +74,10 @@ export function applyCommand(
 function compact(state: State, command: Command & { type: 'compact' }): ApplyResult {
   const { revision, fromKey, maxUnits, keepsDeletions } = command;
   if (revision > state.revision)
-    return refuse('future-revision', `cannot compact at ${revision}: the current revision is ${state.revision}`);
+    return refuse(
+      'future-revision',
+      `cannot compact at revision ${revision}: the current revision is ${state.revision}`,
+    );
   state.setCompactedRevision(revision, keepsDeletions);
   const nextKey =
     maxUnits === undefined ? state.compactKeys(fromKey, maxCompactionKeys) : state.compactUnits(fromKey, maxUnits);

@@ -49,7 +49,7 @@ export function splitBatch(bytes: Uint8Array): Uint8Array[] {
   if (reader.byte() !== marker) reader.fail('no batch');
   const commands: Uint8Array[] = [];
   while (!reader.atEnd) {
-    if (commands.length === maxBatchCommands) reader.fail(`a batch of more than ${maxBatchCommands} commands`);
+    if (commands.length === maxBatchCommands) reader.fail(`the batch has more than ${maxBatchCommands} commands`);
     commands.push(reader.view());
   }
   return commands;
@@ -59,7 +59,7 @@ function readHead(bytes: Uint8Array): { readonly length: number; readonly reader
   const reader = new ByteReader(bytes);
   reader.byte();
   const length = reader.number();
-  if (length === 0 || length > maxCommandBytes) reader.fail(`a batch of ${length} bytes`);
+  if (length === 0 || length > maxCommandBytes) reader.fail(`the batch declares an invalid length of ${length} bytes`);
   return { length, reader };
 }
 
@@ -71,7 +71,9 @@ function decompress(bytes: Uint8Array): Uint8Array {
   try {
     batch = zstdDecompressSync(bytes.subarray(reader.position), options);
   } catch (error) {
-    return reader.fail(`a batch that cannot be decompressed: ${(error as Error).message}`);
+    return reader.fail(`the batch cannot be decompressed: ${(error as Error).message}`);
   }
-  return batch.length === length ? batch : reader.fail(`a batch of ${batch.length} bytes instead of ${length}`);
+  return batch.length === length
+    ? batch
+    : reader.fail(`the batch decompresses to ${batch.length} bytes instead of ${length}`);
 }

@@ -43,7 +43,8 @@ export class ByteWriter {
   }
 
   int64(value: bigint): void {
-    if (BigInt.asIntN(64, value) !== value) throw new StoreError('invalid', `${value} does not fit 64 bits`);
+    if (BigInt.asIntN(64, value) !== value)
+      throw new StoreError('invalid', `${value} does not fit in a signed 64-bit integer`);
     this.#reserve(8);
     this.#length = this.#buffer.writeBigInt64BE(value, this.#length);
   }
@@ -91,9 +92,9 @@ export class ByteReader {
     for (;;) {
       const byte = this.byte();
       value += (byte & 0x7f) * factor;
-      if (value > Number.MAX_SAFE_INTEGER) this.fail('a number above 2^53 - 1');
+      if (value > Number.MAX_SAFE_INTEGER) this.fail('a number exceeds 2^53 - 1');
       if (byte < 0x80) {
-        if (byte === 0 && factor > 1) this.fail('a number in a longer form than needed');
+        if (byte === 0 && factor > 1) this.fail('a number is not encoded in its shortest form');
         return value;
       }
       factor *= 0x80;
@@ -103,7 +104,8 @@ export class ByteReader {
   /** Reads the number of items that follow. Each item takes at least one byte. */
   count(limit: number): number {
     const count = this.number();
-    if (count > limit || count > this.#buffer.length - this.#position) this.fail(`a count of ${count}`);
+    if (count > limit || count > this.#buffer.length - this.#position)
+      this.fail(`the item count ${count} exceeds the limit or the remaining bytes`);
     return count;
   }
 
@@ -139,7 +141,8 @@ export class ByteReader {
 
   #take(length: number): number {
     const start = this.#position;
-    if (length > this.#buffer.length - start) this.fail(`${length} bytes wanted, ${this.#buffer.length - start} left`);
+    if (length > this.#buffer.length - start)
+      this.fail(`${length} bytes were expected, but only ${this.#buffer.length - start} remain`);
     this.#position += length;
     return start;
   }

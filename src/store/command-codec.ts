@@ -115,7 +115,10 @@ export function encodeCommand(command: Command): Uint8Array {
   }
   writeBody(writer, command);
   if (writer.length > maxCommandBytes)
-    throw new StoreError('too-large', `a command of ${writer.length} bytes; the limit is ${maxCommandBytes}`);
+    throw new StoreError(
+      'too-large',
+      `the write is too large: it has ${writer.length} bytes, and the limit is ${maxCommandBytes}`,
+    );
   const bytes = writer.finish();
   bytes[0] = writer.format;
   return bytes;
@@ -127,15 +130,18 @@ export function encodeCommand(command: Command): Uint8Array {
  * @throws StoreError invalid, too-large, too-many-operations, duplicate-key
  */
 export function decodeCommand(bytes: Uint8Array): Command {
-  if (bytes.length > maxCommandBytes) throw new StoreError('too-large', `a command of ${bytes.length} bytes`);
+  if (bytes.length > maxCommandBytes)
+    throw new StoreError('too-large', `the command in the log entry is too large: it has ${bytes.length} bytes`);
   const reader = new CommandReader(bytes);
   reader.format = reader.byte();
   if (reader.format < 1 || reader.format > newestFormat)
-    reader.fail(`a command of format ${reader.format}; this program knows up to ${newestFormat}: upgrade this member`);
-  const kind = kinds[reader.byte() - 1] ?? reader.fail('an unknown kind of command');
+    reader.fail(
+      `the command has format ${reader.format}, but this version supports only formats 1 to ${newestFormat}: upgrade this member`,
+    );
+  const kind = kinds[reader.byte() - 1] ?? reader.fail('the command type is unknown');
   const fenceTerm = flag(reader) ? reader.number() : undefined;
   const command = readBody(reader, kind, fenceTerm);
-  if (!reader.atEnd) reader.fail('bytes after the end of the command');
+  if (!reader.atEnd) reader.fail('extra bytes follow the end of the command');
   if (reader.needed !== reader.format)
     reader.fail(`the command declares format ${reader.format}, but needs only format ${reader.needed}`);
   return command;
@@ -225,7 +231,8 @@ function readBody(reader: CommandReader, type: Command['type'], fenceTerm: numbe
 
 /** Records that the element just read requires `format`, and fails if the command declares a lower one. */
 function need(reader: CommandReader, format: number): void {
-  if (format > reader.format) reader.fail(`an element of format ${format} in a command of format ${reader.format}`);
+  if (format > reader.format)
+    reader.fail(`the command declares format ${reader.format}, but contains an element that needs format ${format}`);
   reader.needed = Math.max(reader.needed, format);
 }
 
@@ -252,7 +259,8 @@ function writeTransaction(writer: CommandWriter, { compare, success, failure = [
 }
 
 function readTransaction(reader: CommandReader): Transaction {
-  if (++reader.depth > maxTransactionDepth) reader.fail(`transactions nested deeper than ${maxTransactionDepth}`);
+  if (++reader.depth > maxTransactionDepth)
+    reader.fail(`transactions are nested more than ${maxTransactionDepth} levels deep`);
   const compare = readList(reader, maxTransactionItems, readCompare);
   const success = readList(reader, maxTransactionItems, readOperation);
   const failure = readList(reader, maxTransactionItems, readOperation);
@@ -272,8 +280,8 @@ function writeCompare(writer: CommandWriter, compare: Compare): void {
 }
 
 function readCompare(reader: CommandReader): Compare {
-  const target = targets[reader.byte()] ?? reader.fail('an unknown target of a compare');
-  const operator = operators[reader.byte()] ?? reader.fail('an unknown operator of a compare');
+  const target = targets[reader.byte()] ?? reader.fail('a comparison has an unknown target');
+  const operator = operators[reader.byte()] ?? reader.fail('a comparison has an unknown operator');
   const range = readRange(reader);
   if (target === 'value') return { ...range, target, operator, operand: reader.view() };
   if (target !== 'lease') return { ...range, target, operator, operand: reader.number() };
@@ -305,7 +313,7 @@ function readOperation(reader: CommandReader): Operation {
   if (tag <= 1) return { type: 'put', key: reader.string(), value: reader.view(), previous: tag === 1 };
   if (tag <= 3) return { type: 'delete', previous: tag === 3, ...readRange(reader) };
   if (tag === 4) return { type: 'range', limit: reader.number(), ...readRange(reader) };
-  if (tag > 7) reader.fail(`an operation of kind ${tag}`);
+  if (tag > 7) reader.fail(`an operation has the unknown type ${tag}`);
   need(reader, 2);
   if (tag === 5) return readPut(reader);
   if (tag === 6) return readRangeOperation(reader);
@@ -328,11 +336,11 @@ function writePut(writer: CommandWriter, put: PutOperation): void {
 
 function readPut(reader: CommandReader): PutOperation {
   const flags = reader.byte();
-  if (flags <= 1 || flags > 15) reader.fail(`flags ${flags} of a put`);
+  if (flags <= 1 || flags > 15) reader.fail(`a put has the invalid flags ${flags}`);
   const key = reader.string();
   const value = reader.view();
   const leaseId = flags & 2 ? reader.int64() : undefined;
-  if (leaseId === 0n) reader.fail('a lease with the id 0');
+  if (leaseId === 0n) reader.fail('a put has the invalid lease ID 0');
   return {
     type: 'put',
     key,
@@ -367,7 +375,7 @@ function writeRangeOperation(writer: CommandWriter, range: RangeOperation): void
 
 function readRangeOperation(reader: CommandReader): RangeOperation {
   const flags = reader.byte();
-  if (flags === 0) reader.fail('an extended range operation without any option');
+  if (flags === 0) reader.fail('an extended range operation has no options');
   const limit = reader.number();
   const range = readRange(reader);
   const revision = flags & 1 ? present(reader) : undefined;
@@ -391,15 +399,15 @@ function readRangeOperation(reader: CommandReader): RangeOperation {
 }
 
 function readSort(reader: CommandReader): SortOrder {
-  const target = sortTargets[reader.byte()] ?? reader.fail('an unknown target of a sort');
-  const order = sortOrders[reader.byte()] ?? reader.fail('an unknown order of a sort');
-  if (target === 'key' && order === 'none') reader.fail('a sort by key with the order "none", which must be omitted');
+  const target = sortTargets[reader.byte()] ?? reader.fail('the sort target is unknown');
+  const order = sortOrders[reader.byte()] ?? reader.fail('the sort order is unknown');
+  if (target === 'key' && order === 'none') reader.fail('a sort by key with the order "none" must be omitted');
   return { target, order };
 }
 
 /** Reads an optional number. The writer omits zero, so zero is malformed. */
 function present(reader: CommandReader): number {
-  return reader.number() || reader.fail('an optional number with the value 0');
+  return reader.number() || reader.fail('an optional number with the value 0 must be omitted');
 }
 
 function writeRange(writer: ByteWriter, range: KeyRange): void {
@@ -422,7 +430,7 @@ function writeLeases<T>(writer: ByteWriter, leases: readonly T[], write: (lease:
   if (leases.length > maxLeasesPerCommand)
     throw new StoreError(
       'too-many-operations',
-      `${leases.length} leases in a command; the limit is ${maxLeasesPerCommand}`,
+      `the request has ${leases.length} leases, but the limit is ${maxLeasesPerCommand}`,
     );
   writer.number(leases.length);
   for (const lease of leases) write(lease);

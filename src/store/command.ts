@@ -56,13 +56,13 @@ export function checkTransaction(transaction: Transaction): void {
 function checkItems(transaction: Transaction, left: { items: number }, depth: number): void {
   const { compare, success, failure = [] } = transaction;
   if (depth > maxTransactionDepth)
-    throw new StoreError('too-many-operations', `transactions nested deeper than ${maxTransactionDepth}`);
+    throw new StoreError('too-many-operations', `transactions are nested more than ${maxTransactionDepth} levels deep`);
   for (const items of [compare, success, failure]) {
     left.items -= items.length;
     if (items.length > maxTransactionItems || left.items < 0)
       throw new StoreError(
         'too-many-operations',
-        `too many compares or operations in a transaction (${items.length} in one list); the limit is ${maxTransactionItems} per list, and 3 times that in total, including nested transactions`,
+        `the transaction has too many comparisons or operations (${items.length} in one list); the limit is ${maxTransactionItems} per list, and 3 times that in total, including nested transactions`,
       );
   }
   for (const item of compare) {
@@ -134,17 +134,19 @@ function checkRange(range: KeyRange): void {
 
 function checkKey(key: string, mayBeEmpty = false): void {
   if (key.length > maxKeyBytes)
-    throw new StoreError('too-large', `a key of ${key.length} bytes; the limit is ${maxKeyBytes}`);
-  if (key === '' && !mayBeEmpty) throw new StoreError('invalid', 'an empty key');
-  if (notBytes.test(key))
-    throw new StoreError('invalid', `key ${JSON.stringify(key)} has characters that are not bytes`);
+    throw new StoreError(
+      'too-large',
+      `the key is too long: it has ${key.length} bytes, and the limit is ${maxKeyBytes}`,
+    );
+  if (key === '' && !mayBeEmpty) throw new StoreError('invalid', 'the key is empty');
+  if (notBytes.test(key)) throw new StoreError('invalid', `key ${JSON.stringify(key)} has a character above U+00FF`);
 }
 
 function checkValue(key: string, value: Uint8Array): void {
   if (value.length > maxValueBytes)
     throw new StoreError(
       'too-large',
-      `value of ${JSON.stringify(key)} has ${value.length} bytes; the limit is ${maxValueBytes}`,
+      `the value of ${JSON.stringify(key)} has ${value.length} bytes; the limit is ${maxValueBytes}`,
     );
 }
 

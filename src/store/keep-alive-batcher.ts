@@ -29,7 +29,10 @@ export class KeepAliveBatcher {
   keepAlive(ids: readonly bigint[], options: WriteOptions): Promise<(number | undefined)[]> {
     if (ids.length > maxLeasesPerCommand)
       return Promise.reject(
-        new StoreError('too-many-operations', `${ids.length} leases in a call; the limit is ${maxLeasesPerCommand}`),
+        new StoreError(
+          'too-many-operations',
+          `the request has ${ids.length} leases, but the limit is ${maxLeasesPerCommand}`,
+        ),
       );
     // A fenced renewal is proposed alone, so that its rejection does not affect other callers.
     if (options.fenceTerm !== undefined) return this.#propose(ids, options).then((ttlSeconds) => [...ttlSeconds]);

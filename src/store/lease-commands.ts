@@ -66,10 +66,13 @@ export function applyLeaseCommand(state: State, command: LeaseCommand, observer:
 }
 
 function grant(state: State, id: bigint, ttlSeconds: number): LeaseRecord {
-  if (id === 0n) throw new StoreError('invalid', 'a lease cannot have the id 0');
+  if (id === 0n) throw new StoreError('invalid', 'a lease cannot have the ID 0');
   if (ttlSeconds > maxLeaseTtlSeconds)
-    throw new StoreError('lease-ttl-too-large', `a TTL of ${ttlSeconds} s; the limit is ${maxLeaseTtlSeconds} s`);
-  if (state.leases.get(id)) throw new StoreError('lease-exists', `lease ${id} exists already`);
+    throw new StoreError(
+      'lease-ttl-too-large',
+      `the lease TTL of ${ttlSeconds} s exceeds the limit of ${maxLeaseTtlSeconds} s`,
+    );
+  if (state.leases.get(id)) throw new StoreError('lease-exists', `lease ${id} already exists`);
   if (state.leases.size >= maxLeases)
     throw new StoreError('no-space', `the store already holds ${maxLeases} leases, which is the limit`);
   return state.leases.add(id, Math.max(ttlSeconds, minLeaseTtlSeconds));

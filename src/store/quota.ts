@@ -50,7 +50,7 @@ export function alarmReason({ alarm, bytes, quotaBytes }: StoreUsage): string | 
   // Below the byte quota, the alarm comes from the heap limit, which `storeQuotaBytes` does not raise.
   if (bytes < quotaBytes)
     return "the store's keys and their history fill its share of the heap: delete keys or compact, and writes resume automatically";
-  return `the store holds ${bytes} bytes of the ${quotaBytes} it may hold: delete keys or compact, and writes resume automatically. For more space, add memory or raise storeQuotaBytes`;
+  return `the store holds ${bytes} bytes, and its quota is ${quotaBytes}: delete keys or compact the history, and writes resume automatically. For more space, add memory or raise storeQuotaBytes`;
 }
 
 export function usageOf(state: State, quota: Quota): StoreUsage {

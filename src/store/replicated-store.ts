@@ -212,9 +212,13 @@ export class ReplicatedStore implements Store {
   async compact(revision: number, options: WriteOptions = {}): Promise<void> {
     const { compactedRevision } = this;
     if (revision < firstRevision || (revision <= compactedRevision && compactedRevision > firstRevision))
-      throw new StoreError('compacted', `revision ${revision} was compacted; the oldest is ${compactedRevision}`, {
-        resumeRevision: compactedRevision + 1,
-      });
+      throw new StoreError(
+        'compacted',
+        `revision ${revision} is already compacted; the oldest available revision is ${compactedRevision}`,
+        {
+          resumeRevision: compactedRevision + 1,
+        },
+      );
     for (let fromKey: string | undefined = ''; fromKey !== undefined; ) {
       const { nextKey }: { nextKey: string | undefined } = await this.#propose(
         'compact',
@@ -324,7 +328,7 @@ export class ReplicatedStore implements Store {
 }
 
 function notAttached(): StoreError {
-  return new StoreError('unavailable', 'the store has not joined a cluster yet');
+  return new StoreError('unavailable', 'the store is not connected to Raft yet');
 }
 
 function notConfirmed(error: unknown): StoreError {

@@ -47,5 +47,5 @@ export class RevisionWaiters {
 }
 
 function aborted(revision: number, signal: AbortSignal | undefined): StoreError {
-  return new StoreError('unavailable', `gave up waiting for revision ${revision}`, { cause: signal?.reason });
+  return new StoreError('unavailable', `the wait for revision ${revision} was canceled`, { cause: signal?.reason });
 }

@@ -134,11 +134,12 @@ export async function readSnapshot(chunks: AsyncIterable<Uint8Array>, values?: V
   const input = new BlockReader(chunks);
   const magic = await input.read(magicBytes);
   const format = magic[magicStart.length]!;
-  if (magic.toString('latin1', 0, magicStart.length) !== magicStart) damaged('it does not begin as a snapshot');
+  if (magic.toString('latin1', 0, magicStart.length) !== magicStart)
+    damaged('it does not start with a snapshot header');
   if (format < 1 || format > newestFormat)
     throw new StoreError(
       'invalid',
-      `the snapshot has format ${format}, this program knows up to ${newestFormat}. The data is intact: start the version that wrote it, or a newer one`,
+      `the snapshot has format ${format}, but this version supports only formats 1 to ${newestFormat}. The data is intact: start the version that wrote it, or a newer one`,
     );
   const header = await input.read(3 * 6);
   state.loadRevisions(header.readUIntBE(0, 6), header.readUIntBE(6, 6), format > 2);
@@ -154,8 +155,8 @@ export async function readSnapshot(chunks: AsyncIterable<Uint8Array>, values?: V
   const hashLength = (await input.read(4)).readUInt32BE(0);
   if (hashLength > 256) damaged('its trailer has an impossible length');
   const hash = (await input.read(hashLength)).toString('latin1');
-  if (hash !== state.hash()) damaged(`the state's hash is ${state.hash()}, its trailer says ${hash}`);
-  if (!(await input.atEnd())) damaged('bytes follow its trailer');
+  if (hash !== state.hash()) damaged(`its content has the hash ${state.hash()}, but its trailer records ${hash}`);
+  if (!(await input.atEnd())) damaged('it has extra bytes after its trailer');
   return state;
 }
 

@@ -234,7 +234,11 @@ export class State {
     });
     const history = this.#keys.get(version.key);
     const newest = history?.newest;
-    assert(!newest || newest.modRevision <= version.modRevision, 'versions out of order', { key: version.key });
+    assert(
+      !newest || newest.modRevision <= version.modRevision,
+      'the versions of a key in the snapshot are out of order',
+      { key: version.key },
+    );
     this.#add(history, version, value);
   }
 
@@ -258,9 +262,15 @@ export class State {
   /** @throws StoreError compacted, future-revision */
   checkReadable(revision: number): void {
     if (revision > this.#revision)
-      throw new StoreError('future-revision', `revision ${revision} is after the current one, ${this.#revision}`);
+      throw new StoreError(
+        'future-revision',
+        `revision ${revision} is newer than the current revision ${this.#revision}`,
+      );
     if (revision < this.#compactedRevision)
-      throw new StoreError('compacted', `revision ${revision} was compacted; the oldest is ${this.#compactedRevision}`);
+      throw new StoreError(
+        'compacted',
+        `revision ${revision} was compacted; the oldest available revision is ${this.#compactedRevision}`,
+      );
   }
 
   #add(history: KeyHistory | undefined, version: Version, value: Uint8Array): void {

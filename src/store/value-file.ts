@@ -144,7 +144,7 @@ export class ValueFile {
    */
   check(bytes: Buffer): void {
     if (bytes.readUInt32LE(0) !== crc32(bytes.subarray(valueHeadBytes)))
-      this.#fail('a value on disk is not what was written there: its checksum is wrong');
+      this.#fail('a stored value was corrupted on disk: its checksum is wrong');
   }
 
   #fail(message: string, cause?: unknown): never {

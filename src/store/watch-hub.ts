@@ -78,7 +78,7 @@ export class WatchHub {
     const nextRevision = request.startRevision ?? this.#state.revision + 1;
     this.#checkNotCompacted(nextRevision, 'compacted');
     if (this.#watchers.size >= maxWatches)
-      throw new StoreError('unavailable', `${maxWatches} watches are open, which is the limit`);
+      throw new StoreError('unavailable', `the limit of ${maxWatches} open watches has been reached`);
     const watcher: Watcher = {
       request,
       handlers,

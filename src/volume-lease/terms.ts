@@ -54,7 +54,9 @@ export function nodeLossOf(storageClass: Annotated): Readonly<Record<string, str
   const word = storageClass.metadata?.annotations?.[nodeLossAnnotation];
   if (word === undefined) return {};
   if (word !== 'move' && word !== 'stay')
-    throw new Error(`the annotation ${nodeLossAnnotation} of the StorageClass is "${word}": it has to be move or stay`);
+    throw new Error(
+      `the annotation ${nodeLossAnnotation} of the StorageClass is "${word}", but it must be "move" or "stay"`,
+    );
   return { [nodeLossAnnotation]: word };
 }
 

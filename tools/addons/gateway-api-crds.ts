@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { readDocuments } from '../../src/lib/yaml/index.ts';
 
 const [directory] = process.argv.slice(2);
-if (!directory) throw new Error('name the directory of the Go module sigs.k8s.io/gateway-api');
+if (!directory) throw new Error('pass the directory of the Go module sigs.k8s.io/gateway-api as the argument');
 const definitions = globSync(join(directory, 'config/crd/standard/*.yaml'))
   .sort()
   .flatMap((file) => readDocuments(readFileSync(file, 'utf8')).map(({ value }) => value as Record<string, unknown>))

@@ -26,7 +26,7 @@ const special: Readonly<Record<string, Schema>> = {
 };
 
 const [program] = process.argv.slice(2);
-if (!program) throw new Error('name the Traefik program');
+if (!program) throw new Error('pass the path of the Traefik binary as the argument');
 const types = new GoTypes(program);
 
 function schemaOf(type: number): Schema {
@@ -41,12 +41,15 @@ function schemaOf(type: number): Schema {
   if (kind === goKinds.float32 || kind === goKinds.float64) return { type: 'number' };
   if (kind === goKinds.slice) return { type: 'array', items: schemaOf(types.element(type)) };
   if (kind === goKinds.map) return { type: 'object', additionalProperties: schemaOf(types.element(type)) };
-  if (kind !== goKinds.struct) throw new Error(`no schema for ${types.name(type)}`);
+  if (kind !== goKinds.struct) throw new Error(`cannot derive a schema for the Go type ${types.name(type)}`);
   const properties = types.fields(type).flatMap((field): [string, unknown][] => {
     const name = /json:"([^",]*)/.exec(field.tag)?.[1];
     if (name === '-') return [];
     if (!name && field.isEmbedded) return Object.entries(schemaOf(field.type).properties as Schema);
-    if (!name) throw new Error(`${types.name(type)}.${field.name} has no JSON name: list the type as special`);
+    if (!name)
+      throw new Error(
+        `${types.name(type)}.${field.name} has no JSON name: add the type to "special" in tools/addons/traefik-crds.ts`,
+      );
     return [[name, schemaOf(field.type)]];
   });
   return { type: 'object', properties: Object.fromEntries(properties) };

@@ -135,7 +135,7 @@ export class SettingsService {
       serviceRanges: serviceRanges.items.flatMap(({ spec }) => spec?.cidrs ?? []),
     };
     refuse(conflicts(facts));
-    if (!force) refuse(disruptions(facts), 'Add --force to accept that');
+    if (!force) refuse(disruptions(facts), 'Add --force to make the change anyway');
   }
 
   /** Has every master check the change. Returns the names of the masters that did not respond. */
@@ -175,7 +175,10 @@ export class SettingsService {
     });
     if (old !== name) await this.#deleteSecret(result.succeeded ? old : name);
     if (!result.succeeded)
-      throw new ApiError('Conflict', 'another client changed the settings meanwhile: check them, and try again');
+      throw new ApiError(
+        'Conflict',
+        'another client changed the settings at the same time: check the current settings and try again',
+      );
     return result.revision;
   }
 

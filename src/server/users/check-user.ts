@@ -17,9 +17,10 @@ export function requestProblem({ name, role, namespaces, groups, lifeMs }: UserR
   if (!matches(userName, name))
     return `"${name}" is not a valid user name: use at most 64 letters, digits, "@", ".", "_" and "-", starting with a letter or digit`;
   if (ownUsers.includes(name)) return `"${name}" is one of the cluster's own identities: choose another name`;
-  if (!matches(/^[^/]+$/, role)) return 'the name of a role is required, such as view, edit, admin or cluster-admin';
+  if (!matches(/^[^/]+$/, role))
+    return 'the role must be the name of a ClusterRole, such as view, edit, admin or cluster-admin';
   if (!isList(namespaces, maxNamespaces) || !isList(groups, maxGroups))
-    return `a user has at most ${maxNamespaces} namespaces and ${maxGroups} groups`;
+    return `a user can have at most ${maxNamespaces} namespaces and ${maxGroups} groups, each given as a list`;
   const namespace = namespaces.find((one) => !matches(namespaceName, one));
   if (namespace !== undefined) return `"${namespace}" is not a valid namespace name`;
   const group = groups.find((one) => !matches(groupName, one));
@@ -38,8 +39,9 @@ export function revocationProblem(name: string, caller: string): string | undefi
   if (name === '' || name.length > maxRevokedNameLength)
     return `a user name must have 1 to ${maxRevokedNameLength} characters`;
   if (name === identities.administratorUser)
-    return `${name} is the administrator of every master's kubeconfig. To invalidate its copies, run "trimast certs authority replace"`;
-  if (name === caller) return `"${name}" is you: ask another administrator, or use the kubeconfig of a master`;
+    return `${name} cannot be revoked, because every master's kubeconfig uses that identity. To invalidate copies of those kubeconfigs, run "trimast certs authority replace"`;
+  if (name === caller)
+    return `you cannot revoke your own user "${name}": ask another administrator, or use the kubeconfig of a master`;
   if (name.startsWith(identities.masterUserPrefix)) return `"${name}" is a master: use "trimast member remove"`;
   if (name.startsWith(identities.nodeUserPrefix)) return `"${name}" is a node: use "trimast node remove"`;
   if (name.startsWith('system:serviceaccount:'))

@@ -28,7 +28,7 @@ export async function removeNode(
   if (node?.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') && !force)
     throw new ApiError(
       'Conflict',
-      `node "${name}" is Ready: run "trimast leave" on it. --force cuts it off at once, while its pods keep running`,
+      `node "${name}" is Ready: run "trimast leave" on it, or add --force to revoke its access at once and leave its pods running`,
     );
   await revocations.revoke(identities.nodeUserPrefix + name);
   // Waits for the agent's session to close, because the agent would otherwise register the Node again.

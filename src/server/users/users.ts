@@ -70,7 +70,7 @@ export class Users {
     else if (store.range({ key: prefix, end: prefixEnd(prefix), countOnly: true }).count >= maxUsers)
       throw new ApiError(
         'TooManyRequests',
-        `the limit of ${maxUsers} users, including revoked and expired ones, is reached: use OIDC for more users`,
+        `the cluster has reached its limit of ${maxUsers} users, including revoked and expired ones: use OIDC for more users`,
       );
 
     const issuedMs = await revocations.nextIssueMs(name);
@@ -101,7 +101,7 @@ export class Users {
     if (!known && !force)
       throw new ApiError(
         'NotFound',
-        `there is no user "${name}": see "trimast user list". For a certificate from "pki issue-user" or a CSR, add --force`,
+        `there is no user "${name}": see "trimast user list". To revoke a certificate from "trimast pki issue-user" or from a CertificateSigningRequest, add --force`,
       );
     const record = known && decode(known.value);
     await revocations.revoke(name, record?.issuedMs);
@@ -128,7 +128,7 @@ export class Users {
     if (isActive && !force)
       throw new ApiError(
         'Conflict',
-        `user "${earlier.name}" exists: --force revokes their kubeconfig and issues a new one`,
+        `user "${earlier.name}" exists: add --force to revoke their kubeconfig and issue a new one`,
       );
     await this.revoke(caller, earlier.name, false);
   }
@@ -140,7 +140,10 @@ export class Users {
       success: [{ type: 'put', key, value: Buffer.from(JSON.stringify(record)) }],
     });
     if (!succeeded)
-      throw new ApiError('Conflict', `another client is adding "${record.name}": see "trimast user list"`);
+      throw new ApiError(
+        'Conflict',
+        `another client added user "${record.name}" at the same time: see "trimast user list"`,
+      );
   }
 
   #trusted(): string[] {

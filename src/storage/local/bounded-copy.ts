@@ -123,7 +123,7 @@ async function catchUp(steps: CopySteps, maxPauseMs: number, passes: number, tra
     if (tookMs <= maxPauseMs * trialShare.pass && (tookMs <= shortPassMs || pass >= passes / 2)) return;
     if (pass === passes)
       throw new PauseError(
-        `the volume is written so fast that ${tracker ? 'copying' : 'flushing'} its changes takes ${secondsText(tookMs)}`,
+        `the volume is being written so fast that ${tracker ? 'copying' : 'flushing'} its changes takes ${secondsText(tookMs)}`,
       );
   }
 }

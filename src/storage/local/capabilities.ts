@@ -15,12 +15,12 @@ export function whyNot(capabilities: readonly VolumeCapability[]): string | unde
   for (const { accessType, accessMode } of capabilities) {
     if (accessType.case === undefined) return 'the access type is missing: it must be block or mount';
     if (!modes.has(accessMode?.mode ?? Mode.UNKNOWN))
-      return 'a local volume can be used only by pods on its node: ReadWriteOnce or ReadWriteOncePod';
+      return 'a local volume can be used only by pods on its node, so its access mode must be ReadWriteOnce or ReadWriteOncePod';
     const type = accessType.case === 'mount' ? accessType.value.fsType : '';
     if (type !== '' && type !== fileSystem)
       return `local volumes support only the file system ${fileSystem}, not "${type}"`;
   }
-  return kindsOf(capabilities).size > 1 ? 'a volume is a device or has a file system, not both' : undefined;
+  return kindsOf(capabilities).size > 1 ? 'a volume cannot have both access types, block and mount' : undefined;
 }
 
 /** Whether a block volume is requested. @throws GrpcError INVALID_ARGUMENT for missing or unsupported capabilities */

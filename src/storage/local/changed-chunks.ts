@@ -33,7 +33,7 @@ export class ChangedChunks {
    */
   add(line: string): void {
     const [, kind, first, count] = eventPattern.exec(line) ?? [];
-    if (kind === undefined) this.#gap ??= `the kernel's trace says "${line.slice(0, 100)}"`;
+    if (kind === undefined) this.#gap ??= `the tracer reported "${line.slice(0, 100)}"`;
     if (kind === undefined || kind.includes('R') || count === '0') return;
     const [from, to] = [Number(first) * sectorBytes, (Number(first) + Number(count)) * sectorBytes];
     if (to > this.#imageBytes) this.#gap ??= 'the volume has grown';
@@ -59,7 +59,8 @@ export class ChangedChunks {
    * every write was seen
    */
   requireComplete(countedSectors: number): void {
-    if (this.#sectors < countedSectors) this.#gap ??= `${this.#sectors} of ${countedSectors} sectors were traced`;
-    if (this.#gap !== undefined) throw new MissedWritesError(`writes were missed: ${this.#gap}`);
+    if (this.#sectors < countedSectors)
+      this.#gap ??= `only ${this.#sectors} of ${countedSectors} written sectors were traced`;
+    if (this.#gap !== undefined) throw new MissedWritesError(`the write trace is incomplete: ${this.#gap}`);
   }
 }

@@ -24,7 +24,7 @@ export async function runForCode(program: string, args: readonly string[]): Prom
     return 0;
   } catch (error) {
     const { code } = error as CommandError;
-    if (code === notFound) throw new Error(`this node has no program "${program}"`, { cause: error });
+    if (code === notFound) throw new Error(`the program "${program}" was not found on this node`, { cause: error });
     if (typeof code === 'number') return code;
     throw error;
   }
@@ -36,7 +36,7 @@ export async function run(program: string, args: readonly string[]): Promise<str
     return (await execute(program, args)).stdout;
   } catch (error) {
     const { code, stderr = '', message } = error as CommandError;
-    if (code === 'ENOENT') throw new Error(`this node has no program "${program}"`, { cause: error });
+    if (code === 'ENOENT') throw new Error(`the program "${program}" was not found on this node`, { cause: error });
     const words = stderr.trim().replace(/\s*\n\s*/g, ' ');
     throw new Error(words === '' ? message : `${program}: ${words}`, { cause: error });
   }

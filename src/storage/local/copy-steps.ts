@@ -64,6 +64,7 @@ export async function whileUnchanged<T>(image: string, read: () => Promise<T>): 
   const before = await modifiedNs();
   await delay(tickMs);
   const result = await read();
-  if ((await modifiedNs()) !== before) throw new Error('the copy is invalid: the volume was written during it');
+  if ((await modifiedNs()) !== before)
+    throw new Error('the copy is invalid: the volume was written while it was being copied');
   return result;
 }

@@ -55,9 +55,10 @@ export async function whileFrozen(
     (error: Error) => error,
   );
   if (verdict === 'late' || (verdict === 'released' && failure && deadline.aborted))
-    throw new PauseError(`the copy did not end within the ${limitMs / 1000} s for which writes may pause`);
+    throw new PauseError(`the copy did not finish within the ${limitMs / 1000} s for which writes may be paused`);
   if (verdict === 'refused') throw new Error(`cannot freeze the volume: ${lines.slice(0, -1).join(' ')}`);
-  if (verdict === 'stolen') throw new Error('the copy is invalid: another process thawed the volume during it');
+  if (verdict === 'stolen')
+    throw new Error('the copy is invalid: another process thawed the volume while it was being copied');
   if (verdict === undefined) throw new Error('the copy is invalid: the process that held the freeze was killed');
   if (failure) throw failure;
 }

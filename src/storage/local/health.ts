@@ -19,21 +19,21 @@ export async function problemsOf({ disk, record }: Found<VolumeRecord>): Promise
   const problems: Problem[] = [];
   for (const { path } of record.isBlock ? [] : await loopDevicesOf(image)) {
     const device = basename(path);
-    const log = `See "dmesg | grep ${device}" on its node`;
+    const log = `See "dmesg | grep ${device}" on the volume's node`;
     // The error count stays in the superblock until e2fsck has run.
     if ((await counter(device, 'errors_count')) > 0) {
-      const message = `its file system has errors. ${log}, stop its pods and run "e2fsck -f ${image}" there`;
+      const message = `the volume's file system has errors. ${log}, then stop the pods that use the volume and run "e2fsck -f ${image}" there`;
       problems.push({ status: Health.DATA_LOSS, reason: 'FileSystemErrors', message });
     }
     // ext4 counts a failed write of file content only as a warning.
     else if ((await counter(device, 'warning_count')) > 0) {
-      const message = `the kernel warned about its file system, as it does when a write fails. ${log}`;
+      const message = `the kernel logged a warning about the volume's file system, which can mean that a write failed. ${log}`;
       problems.push({ status: Health.DEGRADED, reason: 'FileSystemWarnings', message });
     }
   }
   const missingBytes = record.capacityBytes - (await allocatedBytes(image));
   if (missingBytes > 0 && missingBytes > (await disk.allocatable())) {
-    const message = `${missingBytes} bytes of it are not reserved, so it can lose writes. Free space in ${disk.folder}`;
+    const message = `${missingBytes} bytes of the volume are not reserved on its disk, so writes can be lost. Free up space in ${disk.folder}`;
     problems.push({ status: Health.DEGRADED, reason: 'SpaceNotReserved', message });
   }
   return problems;

@@ -138,7 +138,7 @@ export class Mounting {
       const found = await this.#volumes.find(id);
       await growImage(found.disk.volumes.imageOf(id), found.record.capacityBytes);
       await this.#grow(found).catch((error) => {
-        const message = `cannot grow the mounted volume; it is grown at its next mount, when no pod uses it: ${error.message}`;
+        const message = `cannot grow the volume while it is mounted; it will grow at its next mount, after all its pods have stopped: ${error.message}`;
         throw new GrpcError(grpcStatus.failedPrecondition, message, { cause: error });
       });
       return found.record.capacityBytes;

@@ -81,7 +81,7 @@ export class Pool {
     if (missing !== undefined)
       throw new GrpcError(
         grpcStatus.failedPrecondition,
-        `the disk ${missing} cannot be read: is it mounted? If it is gone, remove it from "disks"`,
+        `the disk ${missing} cannot be read: is it mounted? If it is gone, remove it from "disks" in the agent's configuration`,
       );
   }
 
@@ -94,11 +94,15 @@ export class Pool {
     const missingBytes = record.capacityBytes - (await allocatedBytes(image));
     if (missingBytes <= 0) return;
     try {
-      if (missingBytes > (await disk.allocatable())) throw new Error(`too little free space in ${disk.folder}`);
+      if (missingBytes > (await disk.allocatable()))
+        throw new Error(`there is too little free space in ${disk.folder}`);
       await allocateImage(image);
     } catch (error) {
       const about = { volume: record.name, missingBytes, reason: (error as Error).message };
-      this.#options.logger.warn(about, 'space of a volume is not reserved: it can lose writes if its disk fills up');
+      this.#options.logger.warn(
+        about,
+        "could not reserve all of a volume's space: the volume can lose writes if its disk fills up",
+      );
     }
   }
 
@@ -133,7 +137,7 @@ export class Pool {
     const choose = async () => {
       const room = await disk.room();
       if (room >= bytes) return disk;
-      throw noRoom(`the volume's disk has no room for ${bytes} more bytes: only ${room} are available`);
+      throw noRoom(`the volume's disk has no room for ${bytes} more bytes: only ${room} bytes are available`);
     };
     return this.#reserving(bytes, choose, make);
   }
@@ -182,7 +186,7 @@ export class Pool {
       if (room > most) [most, best] = [room, disk];
     }
     if (best && most >= bytes) return best;
-    throw noRoom(`no disk of this node has room for ${bytes} bytes: the largest volume that fits has ${most}`);
+    throw noRoom(`no disk of this node has room for ${bytes} bytes: at most ${most} bytes are available on any disk`);
   }
 
   async #find<R>(search: (disk: Disk) => R | undefined): Promise<Found<R> | undefined> {
@@ -218,14 +222,17 @@ export class Pool {
     try {
       if (used.includes(folder) && !(await isShelved(folder)))
         throw new Error(
-          'this directory was used for volumes before, but its "volumes" subdirectory is missing: is it mounted?',
+          'this directory was used for volumes before, but its "volumes" subdirectory is missing: is the disk mounted?',
         );
       const unreadable = await disk.load();
       if (unreadable.length > 0)
-        logger.error({ folders: unreadable }, 'volumes or snapshots without a readable record or image');
+        logger.error(
+          { folders: unreadable },
+          'ignoring volume or snapshot directories that have no readable record or no image',
+        );
       await recoverDisk(disk);
     } catch (error) {
-      logger.error({ error, folder }, 'a disk for volumes cannot be used');
+      logger.error({ error, folder }, 'cannot open a disk for local volumes');
       return false;
     }
     if (!used.includes(folder)) writeKept(usedDisksFile(stateFolder), [...used, folder]);

@@ -59,7 +59,7 @@ export class Readers {
   async end(id: string, cause: 'mounted' | 'moved' | 'deleted'): Promise<boolean> {
     const reader = this.#readers.get(id);
     if (!reader || (cause === 'mounted' && !reader.isExclusive)) return false;
-    reader.abort.abort(new Error(`the volume was ${cause} while the backup read it`));
+    reader.abort.abort(new Error(`the volume was ${cause} while the backup was reading it`));
     await reader.ended;
     return true;
   }

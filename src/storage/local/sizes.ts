@@ -21,18 +21,15 @@ const blockBytes = 4096;
  */
 export function chooseSize({ required, limit }: SizeRange, atLeast: number = minVolumeBytes): number {
   if (required < 0 || limit < 0 || !Number.isSafeInteger(required) || !Number.isSafeInteger(limit))
-    throw new GrpcError(grpcStatus.outOfRange, 'the size is not a valid number of bytes');
+    throw new GrpcError(grpcStatus.outOfRange, 'required_bytes or limit_bytes is negative or too large');
   if (limit !== 0 && required > limit)
-    throw new GrpcError(grpcStatus.outOfRange, `${required} bytes are required, but the limit is ${limit}`);
+    throw new GrpcError(grpcStatus.outOfRange, `required_bytes (${required}) is greater than limit_bytes (${limit})`);
   const wanted = required === 0 ? Math.min(usualBytes, limit === 0 ? usualBytes : limit) : required;
   const size = Math.max(Math.ceil(wanted / blockBytes) * blockBytes, atLeast);
   if (limit === 0 || size <= limit) return size;
   const largest = Math.floor(limit / blockBytes) * blockBytes;
   if (largest >= Math.max(required, atLeast)) return largest;
-  throw new GrpcError(
-    grpcStatus.outOfRange,
-    `the smallest suitable volume has ${size} bytes, but the limit is ${limit}`,
-  );
+  throw new GrpcError(grpcStatus.outOfRange, `the volume needs at least ${size} bytes, but limit_bytes is ${limit}`);
 }
 
 export function fits(bytes: number, { required, limit }: SizeRange): boolean {

@@ -26,7 +26,7 @@ export class Snapshots {
       const there = await this.#pool.snapshotNamed(name);
       if (!there) return this.#turns.run(volumeId, () => this.#make(name, volumeId));
       if (there.record.volumeId === volumeId) return there.record;
-      throw new GrpcError(grpcStatus.alreadyExists, `the snapshot "${name}" belongs to another volume`);
+      throw new GrpcError(grpcStatus.alreadyExists, `a snapshot named "${name}" already exists for another volume`);
     });
   }
 

@@ -38,12 +38,12 @@ export async function guardSpace(snapshot: string, roomBytes: number): Promise<S
   const floorBytes = bavail * bsize - changesBytes;
   const guard = startGuard('trimast-space', guarding, [snapshot, dirname(snapshot), String(floorBytes)]);
   const dropped = new Error(
-    `the snapshot was dropped to keep the disk from filling up: it had ${Math.round(changesBytes / mib)} MiB for changes`,
+    `the snapshot was dropped to keep the disk from filling up: ${Math.round(changesBytes / mib)} MiB were available for changes to the volume`,
   );
   const lost = new AbortController();
   void guard.ended.then(() => lost.abort(dropped));
   if (!(await guard.printed('watching')))
-    throw new Error(`cannot watch the disk: ${(await guard.release()).join(' ')}`);
+    throw new Error(`cannot monitor the disk's free space: ${(await guard.release()).join(' ')}`);
   return {
     signal: lost.signal,
     async release() {

@@ -186,7 +186,7 @@ const mibText = (bytes: number) => `${Math.round(bytes / 2 ** 20)} MiB`;
 
 function noRoom(bytes: number, roomBytes: number): NoRoomError {
   return new NoRoomError(
-    `the node has no room for a snapshot: it needs ${mibText(bytes)} and has ${mibText(roomBytes)}`,
+    `the node has no room for a snapshot: ${mibText(bytes)} are needed, but only ${mibText(roomBytes)} are available`,
   );
 }
 

@@ -141,7 +141,7 @@ export class Transfers {
     use: (volume: VolumeImage & MountedVolume, signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     return this.#reading(id, false, async ({ image, record }) => {
-      if (record.isBlock) throw new Error('a volume that a pod uses as a device cannot be copied');
+      if (record.isBlock) throw new Error('a block volume cannot be copied while a pod uses it');
       const mounted = await mountedVolume(image);
       if (!mounted) throw new Error('the volume is not mounted');
       return (signal) => use({ ...mounted, record }, signal);

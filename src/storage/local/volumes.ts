@@ -72,7 +72,10 @@ export class Volumes {
       if (!there) return this.#withSource(request.source, (content) => this.#make(request, content));
       const { record } = there;
       if (isWhatWasAsked(record, request)) return record;
-      throw new GrpcError(grpcStatus.alreadyExists, `there is another volume with the name "${request.name}"`);
+      throw new GrpcError(
+        grpcStatus.alreadyExists,
+        `a volume named "${request.name}" already exists with a different size, volume mode or source`,
+      );
     });
   }
 
@@ -136,7 +139,10 @@ export class Volumes {
   async #make(request: VolumeRequest, content: Content | undefined): Promise<VolumeRecord> {
     const { name, size, isBlock, source, claim } = request;
     if (content && content.isBlock !== isBlock)
-      throw new GrpcError(grpcStatus.invalidArgument, 'a copy must have the same volume mode as its source');
+      throw new GrpcError(
+        grpcStatus.invalidArgument,
+        'a cloned or restored volume must have the same volume mode as its source',
+      );
     const capacityBytes = chooseSize(size, content?.capacityBytes);
     const draft: VolumeRecord = {
       id: randomUUID(),
@@ -175,7 +181,7 @@ export class Volumes {
     const mounts = await readMounts();
     const [place] = (await loopDevicesOf(image)).flatMap((device) => placesOf(device, mounts));
     if (place !== undefined && isBlock)
-      throw new GrpcError(grpcStatus.failedPrecondition, 'a volume that a pod uses as a device cannot be copied');
+      throw new GrpcError(grpcStatus.failedPrecondition, 'a block volume cannot be copied while a pod uses it');
     return place;
   }
 
