@@ -100,7 +100,7 @@ test('hooks run before and after the snapshot, and a failure shows in status and
   await files.sh('touch /tmp/refuse');
   const said = await refusal('backup', 'create', '-A');
   expect(said).toMatch(/pre hook in pod "files-0".*exit status 3: busy/);
-  expect(said).toContain('uses as a device cannot be copied');
+  expect(said).toContain('a block volume cannot be copied while a pod uses it');
   expect(await cluster.must('status')).toMatch(/backup of claim shop\/data-files-0 failed: .*busy/);
   const failed = 'trimast_volume_backup_failed{namespace="shop",persistentvolumeclaim="data-files-0"}';
   expect(await cluster.kubectl('get --raw /metrics')).toContain(`${failed} 1`);

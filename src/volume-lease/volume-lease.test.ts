@@ -86,5 +86,5 @@ it('an unknown annotation value on a StorageClass is rejected', () => {
   const of = (word: string) => ({ metadata: { annotations: { [nodeLossAnnotation]: word } } });
   expect(nodeLossOf(of('move'))).toEqual({ [nodeLossAnnotation]: 'move' });
   expect(nodeLossOf({})).toEqual({});
-  expect(() => nodeLossOf(of('Move'))).toThrow('is "Move": it has to be move or stay');
+  expect(() => nodeLossOf(of('Move'))).toThrow('is "Move", but it must be "move" or "stay"');
 });

@@ -79,7 +79,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     // Uses a large volume, because a nearly full one would flush the data before the snapshot.
     await start('ext4', [320, 256, 1]);
     await writeFile(join(place, 'dirty'), Buffer.alloc(40 * mib, 1));
-    await expect(backUp({}, note)).rejects.toThrow(/no room for a snapshot: it needs/);
+    await expect(backUp({}, note)).rejects.toThrow(/no room for a snapshot: \d+ MiB are needed/);
   });
 
   test('a snapshot is aborted when its disk fills up during the copy', async () => {
@@ -171,7 +171,9 @@ describe.skipIf(!canMount)('withBackupSource', () => {
       await aborted(source);
       return note(source);
     };
-    await expect(backUp({ consistency: 'unused' }, read)).rejects.toThrow('was mounted while the backup read it');
+    await expect(backUp({ consistency: 'unused' }, read)).rejects.toThrow(
+      'was mounted while the backup was reading it',
+    );
     await writeFile(join(await mounting!, 'note'), 'writable');
   });
 
@@ -179,7 +181,7 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     await start();
     await driver.unmount(volumeId);
     const write = () => run('debugfs', ['-w', '-R', 'mkdir new', join(driver.disk, 'volumes', volumeId, 'image')]);
-    await expect(backUp({}, write)).rejects.toThrow('was written during it');
+    await expect(backUp({}, write)).rejects.toThrow('was written while it was being copied');
   });
 
   test('a live backup reads between the hooks, cannot write, and follows no symlink', async () => {

@@ -144,7 +144,7 @@ describe('a user', () => {
     const ended = new Promise((resolve) => watch.on('error', resolve));
     watch.write({ requestUnion: { case: 'createRequest', value: { key: Buffer.from('a') } } });
     await once(watch, 'data');
-    expect((await revoke('root?force=true', 'root')).body.message).toContain('is you');
+    expect((await revoke('root?force=true', 'root')).body.message).toContain('your own user');
     expect((await revoke('root')).body.message).toContain('add --force');
     expect((await revoke('root?force=true')).status).toBe(200);
     await ended;

@@ -28,7 +28,7 @@ test('writes, discards and zeroing are rounded out to chunks, merged, and return
 test.each([
   ['CPU:1 [LOST 12 EVENTS]', 0, 'LOST 12 EVENTS'],
   ['block_rq_complete: 7,3 W () 2000 + 8 [0]', 8, 'the volume has grown'],
-  ['block_rq_complete: 7,3 W () 0 + 8 [0]', 16, '8 of 16 sectors were traced'],
+  ['block_rq_complete: 7,3 W () 0 + 8 [0]', 16, '8 of 16 written sectors were traced'],
 ])('the trace "%s" is incomplete when the device counted %i sectors', (line, counted, message) => {
   expect(() => after(line).requireComplete(counted)).toThrow(message);
 });
