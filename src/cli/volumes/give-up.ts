@@ -22,6 +22,16 @@ import { untilGone } from './until-gone.ts';
 
 const endTimeoutMs = 60_000;
 const retained = { spec: { persistentVolumeReclaimPolicy: 'Retain' } };
+/** Holds a `SavedClaim` on a volume, so that a later run can recreate a claim that an interrupted run has deleted. */
+const savedClaimAnnotation = 'volume.trimast.io/given-up-claim';
+/** A larger claim is saved without its annotations, because those of the volume are limited to 256 KiB. */
+const maxSavedBytes = 128 * 1024;
+
+interface SavedClaim {
+  /** The UID of the deleted claim. */
+  readonly uid: string | undefined;
+  readonly replacement: PersistentVolumeClaim;
+}
 
 export interface Loss {
   readonly node: string;
@@ -29,6 +39,8 @@ export interface Loss {
   readonly isReachable?: boolean;
   readonly volumes: readonly PersistentVolume[];
   readonly claims: readonly PersistentVolumeClaim[];
+  /** The replacements for claims that an interrupted run has deleted and not recreated. */
+  readonly pendingClaims?: readonly PersistentVolumeClaim[];
   /** The pods on the node that use the claims, and so block their deletion. */
   readonly pods: readonly Pod[];
   readonly snapshots: readonly VolumeSnapshot[];
@@ -42,10 +54,12 @@ export function planLoss(node: string, facts: VolumeFacts): Loss {
   const claims = facts.claims.filter(({ spec }) => names.has(spec?.volumeName));
   const contents = facts.contents.filter(({ metadata }) => metadata?.labels?.[snapshotNodeLabel] === node);
   const bound = new Set(contents.map(({ metadata }) => metadata?.name));
+  const existing = new Set(facts.claims.map((claim) => keyOf(claim)));
   return {
     node,
     volumes,
     claims,
+    pendingClaims: volumes.flatMap(savedClaimOf).filter((claim) => !existing.has(keyOf(claim))),
     pods: facts.pods.filter(
       (pod) => pod.spec?.nodeName === node && claims.some((claim) => usersOf(claim, [pod]).length > 0),
     ),
@@ -80,10 +94,35 @@ export function claimAnew({ metadata, spec }: PersistentVolumeClaim): Persistent
   };
 }
 
+function savedClaimText(claim: PersistentVolumeClaim): string {
+  const textOf = (source: PersistentVolumeClaim) =>
+    JSON.stringify({ uid: claim.metadata?.uid, replacement: claimAnew(source) } satisfies SavedClaim);
+  const whole = textOf(claim);
+  if (Buffer.byteLength(whole) <= maxSavedBytes) return whole;
+  return textOf({ ...claim, metadata: { ...claim.metadata, annotations: {} } });
+}
+
+/** Returns the replacement saved on the volume, unless the volume no longer refers to the claim that it replaces. */
+function savedClaimOf({ metadata, spec }: PersistentVolume): PersistentVolumeClaim[] {
+  const text = metadata?.annotations?.[savedClaimAnnotation];
+  if (text === undefined) return [];
+  try {
+    const { uid, replacement } = JSON.parse(text) as SavedClaim;
+    return uid === spec?.claimRef?.uid ? [replacement] : [];
+  } catch {
+    throw new CliError(`volume "${metadata?.name}": the annotation ${savedClaimAnnotation} is malformed: remove it`);
+  }
+}
+
 export async function giveUp(client: HttpClient, loss: Loss, tell: (line: string) => void): Promise<void> {
-  const { claims, pods, volumes, snapshots, contents } = loss;
+  const { claims, pods, volumes, snapshots, contents, pendingClaims = [] } = loss;
+  for (const claim of pendingClaims) await recreate(client, claim, tell);
   // Sets the reclaim policy to Retain, so that data that reappears later is kept as an orphaned volume.
-  for (const volume of volumes) await patch(client, resources.persistentVolumes, volume, {}, retained);
+  for (const volume of volumes) {
+    const claim = claims.find(({ spec }) => spec?.volumeName === volume.metadata?.name);
+    const saved = claim ? { annotations: { [savedClaimAnnotation]: savedClaimText(claim) } } : {};
+    await patch(client, resources.persistentVolumes, volume, saved, retained);
+  }
   // Claims are deleted first, so that replacement pods do not bind to the old ones.
   for (const claim of claims) await remove(client, resources.persistentVolumeClaims, claim);
   for (const pod of pods) await remove(client, resources.pods, pod, loss.isReachable ? undefined : 0);
@@ -96,17 +135,22 @@ export async function giveUp(client: HttpClient, loss: Loss, tell: (line: string
       throw new CliError(
         `claim "${keyOf(claim)}" is still being deleted, blocked by its finalizers (${held.metadata?.finalizers?.join(', ')}). Resolve that, then run this command again`,
       );
-    const isMade = await client.create(resources.persistentVolumeClaims, claimAnew(claim)).then(
-      () => true,
-      (error: unknown) => {
-        // The pods' controller has already recreated the claim.
-        if (isReason(error, 'AlreadyExists')) return false;
-        throw error;
-      },
-    );
-    tell(`${keyOf(claim)}: ${isMade ? 'made anew' : 'is there anew'}, empty`);
+    await recreate(client, claimAnew(claim), tell);
   }
   for (const volume of volumes) await forget(client, resources.persistentVolumes, volume);
+}
+
+async function recreate(client: HttpClient, claim: PersistentVolumeClaim, tell: (line: string) => void): Promise<void> {
+  const outcome = await client.create(resources.persistentVolumeClaims, claim).then(
+    () => 'made anew, empty',
+    (error: unknown) => {
+      // The pods' controller has already recreated the claim.
+      if (isReason(error, 'AlreadyExists')) return 'is there anew, empty';
+      if (isReason(error, 'NotFound')) return 'not recreated, because its namespace no longer exists';
+      throw error;
+    },
+  );
+  tell(`${keyOf(claim)}: ${outcome}`);
 }
 
 async function remove(

@@ -1,16 +1,18 @@
 import { expect, it } from 'vitest';
 import type { Event, Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../api/generated/types/storage-v1.ts';
+import { ApiError } from '../../api/status.ts';
 import { dataProblemAnnotation, orphansAnnotation } from '../../api/volume-binding/inventory.ts';
 import {
   snapshotNodeLabel,
   type VolumeSnapshot,
   type VolumeSnapshotContent,
 } from '../../api/volume-snapshots/types.ts';
+import type { HttpClient } from '../../client/http-client.ts';
 import { renderTable } from '../render-table.ts';
 import { explainClaim, explainSnapshot } from './explain.ts';
 import { readSeries, type VolumeFacts } from './facts.ts';
-import { claimAnew, planGiveUp, planLoss } from './give-up.ts';
+import { claimAnew, giveUp, planGiveUp, planLoss } from './give-up.ts';
 import { findOrphans, orphanNamed, planAdoption, planDeletion } from './orphans.ts';
 import { rowsOf, sizeText, tableOf } from './rows.ts';
 
@@ -163,6 +165,7 @@ it('giving up a lost node affects only its own volumes and snapshots, and recrea
     pods: [pod],
     snapshots: [snapshot],
     contents: [content],
+    pendingClaims: [],
   });
   expect(planLoss('b', facts()).volumes).toEqual([]);
   expect(claimAnew(claim)).toMatchObject({
@@ -191,6 +194,48 @@ it('reports a claim whose data is missing, and gives up only such claims on a re
   expect(planGiveUp('a', having('DataMissing'))).toMatchObject({ claims: [claim], pods: [pod], snapshots: [] });
   for (const intact of [facts(), having('DiskMissing')])
     expect(planGiveUp('a', intact)).toMatchObject({ volumes: [], claims: [], contents: [] });
+});
+
+/** Runs a give-up that fails after it has deleted the claim. Returns the volume as that run leaves it. */
+async function afterInterruptedGiveUp(): Promise<PersistentVolume> {
+  let left: PersistentVolume = { ...volume, spec: { ...volume.spec, claimRef: { uid: 'c1' } } };
+  const client = {
+    patch: async (_resource: unknown, _name: unknown, _type: unknown, { metadata }: PersistentVolume) => {
+      left = { ...left, metadata: { ...left.metadata, ...metadata } };
+    },
+    delete: async () => undefined,
+    list: () => Promise.reject(new Error('interrupted')),
+  };
+  const loss = planLoss('a', facts({ volumes: [left], contents: [] }));
+  await expect(giveUp(client as unknown as HttpClient, loss, () => undefined)).rejects.toThrow('interrupted');
+  return left;
+}
+
+/** Runs a give-up to its end. Returns the claims that it tried to create. `refusal` fails every creation. */
+async function createdByGiveUp(more: Partial<VolumeFacts>, refusal?: ApiError): Promise<unknown[]> {
+  const created: unknown[] = [];
+  const client = {
+    patch: async () => undefined,
+    delete: async () => undefined,
+    create: async (_resource: unknown, object: unknown) => {
+      created.push(object);
+      if (refusal) throw refusal;
+    },
+  };
+  const loss = planLoss('a', facts({ claims: [], pods: [], contents: [], ...more }));
+  await giveUp(client as unknown as HttpClient, loss, () => undefined);
+  return created;
+}
+
+it('a second give-up recreates the claims that an interrupted one has deleted', async () => {
+  const left = await afterInterruptedGiveUp();
+  expect(await createdByGiveUp({ volumes: [left] })).toEqual([claimAnew(claim)]);
+  const noNamespace = new ApiError('NotFound', 'namespaces "shop" not found');
+  expect(await createdByGiveUp({ volumes: [left] }, noNamespace)).toHaveLength(1);
+  const recreated = { metadata: { ...claim.metadata, uid: 'c2' } };
+  expect(await createdByGiveUp({ volumes: [left], claims: [recreated] })).toEqual([]);
+  const rebound = { ...left, spec: { ...left.spec, claimRef: { uid: 'other' } } };
+  expect(await createdByGiveUp({ volumes: [rebound] })).toEqual([]);
 });
 
 const orphan = { handle: 'o', name: 'pvc-old', capacityBytes: 2 ** 30, volumeMode: 'Filesystem', node: 'a' } as const;
