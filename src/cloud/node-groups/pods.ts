@@ -25,9 +25,17 @@ export function waitsForRoom(pod: Pod): boolean {
   );
 }
 
-/** Whether every unfinished pod belongs to its node, as DaemonSet and static pods do. */
+/** Whether every pod belongs to its node, as DaemonSet and static pods do, or is finished and not being torn down. */
 export function isEmpty(pods: readonly Pod[]): boolean {
-  return pods.every((pod) => isFinished(pod) || isOfNode(pod));
+  return pods.every((pod) => isOfNode(pod) || (isFinished(pod) && !isTearingDown(pod)));
+}
+
+/**
+ * Whether the agent may still be unmounting the volumes of a deleted pod. It confirms the deletion with a grace period
+ * of 0, after which only finalizers keep the pod.
+ */
+function isTearingDown({ metadata }: Pod): boolean {
+  return metadata?.deletionTimestamp !== undefined && metadata.deletionGracePeriodSeconds !== 0;
 }
 
 /** Whether the pod's deletion deadline is within `soonMs` of now. A pod that is long overdue may never terminate. */
