@@ -20,7 +20,7 @@ import { type HttpHarness, startHttpHarness } from '../testing/http-harness.ts';
 import { Aggregator } from './aggregator.ts';
 import { judge, startAvailability } from './availability.ts';
 import { localApiServices } from './local-services.ts';
-import { apiServices, RemoteServices } from './remote-services.ts';
+import { apiServices, type RemoteService, RemoteServices } from './remote-services.ts';
 
 const group = 'wardle.example.com';
 const discovered = {
@@ -65,7 +65,11 @@ beforeAll(async () => {
     seen = request;
     response.setHeader('content-type', 'application/json');
     if (request.url === `/apis/${group}/v1alpha1`) response.end(JSON.stringify(discovered));
-    else if (request.url === '/openapi/v3') {
+    else if (request.url === '/large') {
+      // A write before the end makes the response chunked, without a Content-Length.
+      response.write(Buffer.alloc(32 * 1024 * 1024));
+      response.end(' ');
+    } else if (request.url === '/openapi/v3') {
       response.end(JSON.stringify({ paths: { [`apis/${group}/v1alpha1`]: { serverRelativeURL: '/openapi/v3/x' } } }));
     } else if (request.url === '/openapi/v2') {
       const paths = { [`/apis/${group}/v1alpha1/flunders`]: {}, '/version': {} };
@@ -139,6 +143,13 @@ test("a master's controllers read from the aggregated server under their own ide
   const reader = new MetricsClient({ usage, aggregator, user: { name: 'reader', groups: ['loops'] } });
   expect(await reader.get(group, 'queue')).toMatchObject({ path: `/apis/${group}/v1alpha1/queue` });
   expect(seen?.headers).toMatchObject({ 'x-remote-user': 'reader', 'x-remote-group': 'loops' });
+});
+
+test('refuses a chunked document that exceeds the size limit', async () => {
+  const object = await h.client.get<APIService>(apiServices, { name: `v1alpha1.${group}` });
+  const remote = { name: 'api', namespace: 'default', port: 443, object } as RemoteService;
+  const length = aggregator.fetch(remote, '/large', ending.signal).then(({ body }) => body.length);
+  await expect(length).rejects.toThrow('too large');
 });
 
 test('sends the user in identity headers, and clients cannot forge them', async () => {

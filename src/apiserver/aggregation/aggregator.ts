@@ -6,7 +6,6 @@
 
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
 import { ApiError } from '../../api/status.ts';
 import { writeHeaderText } from '../../lib/http/header-text.ts';
 import { request as httpRequest } from '../../lib/http/node-http.ts';
@@ -86,9 +85,7 @@ export class Aggregator {
           .on('error', reject)
           .end();
       });
-      if (Number(answer.headers['content-length'] ?? 0) > maxDocumentBytes)
-        throw new Error('the response of the aggregated API server is too large');
-      const body = await buffer(answer);
+      const body = await readDocument(answer);
       return { status: answer.statusCode ?? 0, contentType: answer.headers['content-type'] ?? '', body };
     } finally {
       socket.destroy();
@@ -117,6 +114,22 @@ export class Aggregator {
     });
     return { socket, host: `${servername}:${port}`, path, headers };
   }
+}
+
+/** @throws Error as soon as the declared or received length exceeds `maxDocumentBytes` */
+async function readDocument(response: IncomingMessage): Promise<Buffer> {
+  const check = (bytes: number) => {
+    if (bytes > maxDocumentBytes) throw new Error('the response of the aggregated API server is too large');
+  };
+  check(Number(response.headers['content-length'] ?? 0));
+  const chunks: Buffer[] = [];
+  let receivedBytes = 0;
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    receivedBytes += chunk.length;
+    check(receivedBytes);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
 }
 
 /** The default user for fetching documents. */
