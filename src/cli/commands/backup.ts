@@ -64,7 +64,11 @@ export function s3OptionsFor(place: string, options: PlaceOptions, schedule: Bac
 function place(options: PlaceOptions, reach: () => Pick<ReachedCluster, 'backup' | 'backupsDir'>): BackupTarget {
   if (options.to !== undefined) return openTarget(options.to, accessTo(options.to, options));
   const { backup, backupsDir } = reach();
-  return backup ? openTarget(backup.to, backup.s3) : openTarget(backupsDir, s3Options(options));
+  const given = s3Options(options);
+  if (!backup) return openTarget(backupsDir, given);
+  // Without an --s3 option, AWS keys in the environment do not replace the schedule's credentials file.
+  const overrides = Object.values(given).some((value) => value !== undefined);
+  return openTarget(backup.to, overrides ? s3OptionsFor(backup.to, options, backup) : backup.s3);
 }
 
 /** Returns S3 options without requiring a cluster. On a master, its backup settings provide defaults. */
