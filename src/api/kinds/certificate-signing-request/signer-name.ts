@@ -3,7 +3,6 @@ import type { FieldError } from '../../definition.ts';
 import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
 import { dns1123Subdomain } from '../../meta/names.ts';
 
-const maxDomainLength = 253;
 const maxLength = 571;
 
 export function signerNameProblems(field: string, name: string): FieldError[] {
@@ -24,7 +23,7 @@ export function signerNameProblems(field: string, name: string): FieldError[] {
     const wrong = dns1123Subdomain(label);
     if (wrong) errors.push(fieldInvalid(field, path, `validating label ${JSON.stringify(label)}: ${wrong}`));
   }
-  if (domain.length > maxDomainLength || name.length > maxLength) {
+  if (name.length > maxLength) {
     errors.push(fieldInvalid(field, name, `must be no more than ${maxLength} characters`));
   }
   return errors;

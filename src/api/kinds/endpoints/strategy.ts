@@ -3,12 +3,12 @@
 import type { FieldError } from '../../definition.ts';
 import type { EndpointSubset, Endpoints } from '../../generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../generated/types/discovery-v1.ts';
-import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
+import { fieldDuplicate, fieldInvalid, fieldRequired } from '../../meta/field-error.ts';
 import { validIp } from '../../meta/ip.ts';
 import { dns1123Subdomain } from '../../meta/names.ts';
 import { ipWarnings } from '../address-warnings.ts';
 import { ambiguousInEndpointSlice, ambiguousInEndpoints } from '../ambiguous-addresses.ts';
-import { atMost, each, matches, oneOf, portNumber, required, unique } from '../checks.ts';
+import { atMost, each, matches, oneOf, portNumber, required } from '../checks.ts';
 import { sameJson, typedStrategy } from '../strategy.ts';
 
 const managedBy = 'endpointslice.kubernetes.io/managed-by';
@@ -72,12 +72,19 @@ function validateSlice({ addressType, endpoints, ports }: EndpointSlice): FieldE
       ];
     }),
     ...each('ports', ports, ({ protocol }, field) => oneOf(`${field}.protocol`, protocol, protocols)),
-    ...unique(
-      ports,
-      ({ name }) => `/${name ?? ''}`,
-      (index) => `ports[${index}].name`,
-    ),
+    ...duplicatePortNames(ports),
   ];
+}
+
+/** Unlike `unique`, this also rejects a repeated empty name. */
+function duplicatePortNames(ports: EndpointSlice['ports']): FieldError[] {
+  const seen = new Set<string>();
+  return each('ports', ports, (port, field) => {
+    const name = port.name ?? '';
+    if (seen.has(name)) return [fieldDuplicate(`${field}.name`, name)];
+    seen.add(name);
+    return [];
+  });
 }
 
 /** Rejects unspecified, loopback and link-local addresses, whose meaning depends on the host. */

@@ -90,9 +90,9 @@ function validateSubject(subject: Subject, field: string): FieldError[] {
   const { kind, user, group, serviceAccount } = subject;
   const expected = members[kind as keyof typeof members];
   if (!expected) return [fieldNotSupported(`${field}.kind`, kind, Object.keys(members))];
-  const errors = Object.values(members)
-    .filter((name) => name !== expected && subject[name])
-    .map((name) => fieldForbidden(`${field}.${name}`, `${name} is forbidden when subject kind is not '${name}'`));
+  const errors = Object.entries(members)
+    .filter(([, name]) => name !== expected && subject[name])
+    .map(([its, name]) => fieldForbidden(`${field}.${name}`, `${name} is forbidden when subject kind is not '${its}'`));
   if (!subject[expected]) {
     return [...errors, fieldRequired(`${field}.${expected}`, `${expected} is required when subject kind is '${kind}'`)];
   }

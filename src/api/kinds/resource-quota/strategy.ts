@@ -28,8 +28,8 @@ const plainResources = new Set(
   ),
 );
 const podResources =
-  /^(?:pods|cpu|memory|ephemeral-storage|(?:requests|limits)\.(?:cpu|memory|ephemeral-storage)|(?:requests\.)?hugepages-.*|requests\.[^/]+\/.*)$/;
-const bestEffortResources = new Set(['pods']);
+  /^(?:pods|cpu|memory|ephemeral-storage|(?:requests|limits)\.(?:cpu|memory|ephemeral-storage)|(?:requests\.)?hugepages-.*)$/;
+const claimResources = new Set(['persistentvolumeclaims', 'requests.storage']);
 
 export const resourceQuotaStrategy = typedStrategy<ResourceQuota>({
   setDefaults(quota) {
@@ -72,6 +72,13 @@ function validateAmounts(amounts: Readonly<Record<string, unknown>> | undefined,
   });
 }
 
+/** As in Kubernetes, a scope does not restrict qualified names such as `count/pods`. */
+function scopeAllows(scope: string, name: string): boolean {
+  if (name.includes('/')) return true;
+  if (scope === 'BestEffort') return name === 'pods';
+  return podResources.test(name) || (scope === 'VolumeAttributesClass' && claimResources.has(name));
+}
+
 function validateScopes({ scopes: given = [], hard = {} }: ResourceQuotaSpec): FieldError[] {
   if (given.length === 0) return [];
   const field = 'spec.scopes';
@@ -81,12 +88,8 @@ function validateScopes({ scopes: given = [], hard = {} }: ResourceQuotaSpec): F
       errors.push(fieldInvalid(field, given, 'unsupported scope'));
       continue;
     }
-    const allowed =
-      scope === 'BestEffort'
-        ? (name: string) => bestEffortResources.has(name)
-        : (name: string) => podResources.test(name);
     for (const name of Object.keys(hard)) {
-      if (!allowed(name)) errors.push(fieldInvalid(field, given, 'unsupported scope applied to resource'));
+      if (!scopeAllows(scope, name)) errors.push(fieldInvalid(field, given, 'unsupported scope applied to resource'));
     }
   }
   for (const pair of opposites) {
@@ -103,7 +106,7 @@ function validateScopeSelector(selector: ScopeSelector | undefined, { hard = {} 
   return each(here, selector.matchExpressions, ({ scopeName, operator, values = [] }) => {
     const errors: FieldError[] = [];
     if (!scopes.includes(scopeName)) errors.push(fieldInvalid(`${here}.scopeName`, scopeName, 'unsupported scope'));
-    else if (scopeName === 'BestEffort' && !Object.keys(hard).every((name) => bestEffortResources.has(name))) {
+    else if (scopeName === 'BestEffort' && !Object.keys(hard).every((name) => scopeAllows(scopeName, name))) {
       errors.push(fieldInvalid(field, scopeName, 'unsupported scope applied to resource'));
     }
     const byValue = scopeName === 'PriorityClass' || scopeName === 'VolumeAttributesClass';
