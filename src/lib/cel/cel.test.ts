@@ -260,3 +260,7 @@ describe('costs', () => {
     expect(compile('self.replicas > 3', environment).estimateCost()).toEqual({ min: 3, max: 3 });
   });
 });
+
+it.each(['constructor', '__proto__'])('double("%s") is a parse error', (text) => {
+  expect(fault('double(self.name)', { self: { name: text } })).toContain('strconv.ParseFloat');
+});

@@ -289,8 +289,15 @@ function uintFromText(text: string): Uint {
   return checkedUint(BigInt(text));
 }
 
+const specialDoubles = new Map([
+  ['inf', Infinity],
+  ['+inf', Infinity],
+  ['-inf', -Infinity],
+  ['nan', Number.NaN],
+]);
+
 function doubleFromText(text: string): number {
-  const special = { inf: Infinity, '+inf': Infinity, '-inf': -Infinity, nan: Number.NaN }[text.toLowerCase()];
+  const special = specialDoubles.get(text.toLowerCase());
   if (special !== undefined) return special;
   if (!/^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$/.test(text)) {
     throw new CelEvaluationError(`strconv.ParseFloat: parsing ${JSON.stringify(text)}: invalid syntax`);
