@@ -25,7 +25,7 @@ test.each<[object, string | undefined]>([
   [{ output: { type: 'ftp' } }, 'spec.output.type: Unsupported value: "ftp": supported values: "forward", "otlp"'],
   [
     { output: { type: 'forward' } },
-    'spec.output.servers: Required value: must be a list in which each item is HOST:PORT',
+    'spec.output.servers: Required value: must be a non-empty list in which each item is HOST:PORT',
   ],
   [{ output: { type: 'forward', servers: ['a'] } }, 'spec.output.servers[0]: Invalid value: "a": must be HOST:PORT'],
   [

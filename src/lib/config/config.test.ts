@@ -84,7 +84,7 @@ test.each<[object, string]>([
   [{ name: 'x', port: '80' }, 'port is "80", but must be a whole number from 1 to 65535'],
   [{ name: 'x', listen: 'fd00::1' }, 'listen is "fd00::1", but must be HOST:PORT'],
   [{ name: 'x', listen: 'a:70000' }, 'listen is "a:70000", but must be HOST:PORT'],
-  [{ name: 'x', masters: [] }, 'masters is [], but must be a list in which each item is HOST:PORT'],
+  [{ name: 'x', masters: [] }, 'masters is [], but must be a non-empty list in which each item is HOST:PORT'],
   [{ name: 'x', masters: ['a:1', 'b'] }, 'masters[1] is "b", but must be HOST:PORT'],
   [{ name: 'x', runtime: {} }, 'runtime.kind is missing, but must be "real" or "hollow"'],
   [{ name: 'x', runtime: { kind: 'real' } }, 'runtime.socket is missing, but must be a path'],

@@ -56,7 +56,7 @@ export function describeValue(value: Value): string {
     case 'boolean':
       return 'true or false';
     case 'list':
-      return `a list in which each item is ${describeValue(value.of)}`;
+      return `a ${value.notEmpty ? 'non-empty ' : ''}list in which each item is ${describeValue(value.of)}`;
     case 'map':
       return `an object in which each value is ${describeValue(value.of)}`;
     case 'object':
