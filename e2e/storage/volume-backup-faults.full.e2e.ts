@@ -133,7 +133,7 @@ describe.each(['leader', 'agents'] as const)('when the test kills the %s', (vict
         const { code, stdout, stderr } = await command!;
         if (code === 0 || victims === 'leader') return expect(stdout + stderr).toContain('Succeeded');
         // If the agents are down for too long, the transfer is rolled back.
-        expect(stdout + stderr).toContain('The transfer did not change the claim');
+        expect(stdout + stderr).toContain('The claim is unchanged');
         await app.running();
         expect(await checksum(app)).toBe(original);
         await cluster.must('volume', ...args);

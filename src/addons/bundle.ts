@@ -45,7 +45,7 @@ export function unpackManifests(secret: Secret | undefined, reference: Reference
     new AddonError(`Secret ${systemNamespace}/${reference.secret} ${why}; enable the add-on again from its files`);
   if (!secret) throw refuse('is missing');
   const packed = Buffer.from(secret.data?.[dataKey] ?? '', 'base64');
-  if (sha256(packed) !== reference.sha256) throw refuse('does not match its digest in the Addon');
+  if (sha256(packed) !== reference.sha256) throw refuse('does not match its digest');
   let manifests: unknown;
   try {
     manifests = JSON.parse(gunzipSync(packed, { maxOutputLength: maxJsonBytes }).toString('utf8'));
@@ -53,9 +53,7 @@ export function unpackManifests(secret: Secret | undefined, reference: Reference
     throw refuse(`cannot be read (${(error as Error).message})`);
   }
   if (!Array.isArray(manifests) || manifests.length > maxObjects || !manifests.every(isManifest))
-    throw refuse(
-      `does not contain a list of at most ${maxObjects} objects, each with apiVersion, kind and metadata.name`,
-    );
+    throw refuse(`is not a list of at most ${maxObjects} objects`);
   return manifests;
 }
 

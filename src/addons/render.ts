@@ -23,10 +23,8 @@ export async function render(client: ApiClient, builtIns: readonly BuiltInAddon[
     return { manifests: unpackManifests(await gone(client.get<Secret>(resources.secrets, key)), spec.manifests) };
   }
   const builtIn = builtIns.find(({ name }) => name === metadata?.name);
-  if (!builtIn) throw new AddonError(`the leader's version of Trimast has no built-in add-on "${metadata?.name}"`);
+  if (!builtIn) throw new AddonError(`the leading master has no built-in add-on "${metadata?.name}"`);
   if (builtIn.revision < (status?.revision ?? 0))
-    throw new AddonError(
-      'a newer version of Trimast applied this add-on, so it stays unchanged until the leader is upgraded',
-    );
+    throw new AddonError('a newer version of Trimast applied it; it stays as it is until the leader is upgraded');
   return { manifests: builtIn.render(resolveOptions(builtIn, spec.options)), builtIn };
 }

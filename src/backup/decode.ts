@@ -25,15 +25,9 @@ export async function openBackup(name: string, source: AsyncIterable<Uint8Array>
   if (!start.equals(magic)) throw new BackupError('damaged', `${name} is not a Trimast backup`);
   const manifest = (await readHead(input, name, 'manifest')) as Manifest;
   if (manifest.format !== 1)
-    throw new BackupError(
-      'invalid',
-      `${name} has backup format ${manifest.format}, but this version of Trimast reads only format 1`,
-    );
+    throw new BackupError('invalid', `${name} has format ${manifest.format}; this program knows 1`);
   if (!(manifest.compression in decompressors))
-    throw new BackupError(
-      'invalid',
-      `${name} is compressed with "${manifest.compression}", which this version of Trimast does not support`,
-    );
+    throw new BackupError('invalid', `${name} is compressed with "${manifest.compression}", which is not known here`);
   return { manifest, chunks: () => readChunks(input, name, manifest.compression) };
 }
 
@@ -66,7 +60,7 @@ async function* readChunks(
     const head = await input.read(8, `chunk ${chunks}`);
     const [rawLength, checksum] = [head.readUInt32LE(0), head.readUInt32LE(4)];
     if (storedLength > maxChunkBytes || rawLength > maxChunkBytes)
-      throw damaged(`chunk ${chunks} has an invalid length`);
+      throw damaged(`chunk ${chunks} has an impossible length`);
     const stored = await input.read(storedLength, `chunk ${chunks}`);
     if (crc32(stored) !== checksum) throw damaged(`chunk ${chunks} fails its checksum`);
     const raw = await decompressors[compression](stored, { maxOutputLength: maxChunkBytes }).catch((cause: Error) => {
@@ -85,14 +79,14 @@ async function* readChunks(
       `the backup has ${chunks} chunks with ${rawBytes} bytes (${storedBytes} stored), but its trailer lists ${trailer.chunks} chunks with ${trailer.rawBytes} bytes (${trailer.storedBytes} stored)`,
     );
   if (hash.digest('hex') !== trailer.sha256) throw damaged('the SHA-256 over all chunks does not match the trailer');
-  if (!(await input.atEnd())) throw damaged('there is extra data after the trailer');
+  if (!(await input.atEnd())) throw damaged('bytes follow its trailer');
   return trailer;
 }
 
 async function readHead(input: ByteReader, name: string, what: 'manifest' | 'trailer'): Promise<unknown> {
   const lengths = await input.read(8, `its ${what}`);
   const length = lengths.readUInt32LE(0);
-  if (length > maxHeadBytes) throw new BackupError('damaged', `${name}: its ${what} has an invalid length`);
+  if (length > maxHeadBytes) throw new BackupError('damaged', `${name}: its ${what} has an impossible length`);
   const json = await input.read(length, `its ${what}`);
   if (crc32(json) !== lengths.readUInt32LE(4))
     throw new BackupError('damaged', `${name}: its ${what} fails its checksum`);

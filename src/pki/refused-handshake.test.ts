@@ -56,25 +56,25 @@ const cases: [what: string, client: () => Promise<TlsFiles>, server: () => Promi
     'an agent whose certificate has expired',
     () => identity('agent', -5 * hourMs),
     () => identity('master'),
-    /"system:node:worker-1" has expired: it was valid until \S+, and by the clock here it is \S+Z/,
+    /"system:node:worker-1" has expired: it was valid until \S+, and here it is \S+Z/,
   ],
   [
     'an agent whose certificate is of another authority',
     () => identity('agent', 0, other),
     () => identity('master'),
-    /signed by an untrusted CA, "trimast-ca-other"; the CAs trusted here are: "trimast-ca-test"/,
+    /signed by another authority, "trimast-ca-other"; trusted here: "trimast-ca-test"/,
   ],
   [
     'a master whose clock is ahead',
     () => identity('agent'),
     () => identity('master', 5 * hourMs),
-    /"trimast:master:master-1" is not valid yet: it becomes valid at \S+, and by the clock here it is \S+; check/,
+    /"trimast:master:master-1" is not valid yet, only from \S+ on, and here it is \S+: one of the two clocks is wrong/,
   ],
   [
     'a master that has another address in its certificate',
     () => identity('agent'),
     () => identity('master', 0, ca, '10.0.0.7'),
-    /"trimast:master:master-1" is valid for 10\.0\.0\.7, not for 127\.0\.0\.1/,
+    /"trimast:master:master-1" is for 10\.0\.0\.7, and not for 127\.0\.0\.1/,
   ],
 ];
 
@@ -137,7 +137,7 @@ test('a failed handshake between masters is also reported', async () => {
     expect(lines.join()).toMatch(/refused a client.*has expired/);
     const stranger = await identity('master');
     writeFileSync(stranger.caFile, other.certificatePem);
-    expect(await call(stranger)).toMatch(/the server is not trusted: .*an untrusted CA, "trimast-ca-test"/);
+    expect(await call(stranger)).toMatch(/the server is not accepted: .*another authority, "trimast-ca-test"/);
   } finally {
     server.close();
   }

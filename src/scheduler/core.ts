@@ -334,7 +334,7 @@ export class SchedulingCore {
   #follow(pod: PodInfo, { name }: NodeInfo): Unplaced {
     this.#followers.add(pod);
     this.queue.nominate(pod, name);
-    const message = `node ${name} has capacity, but the pod's topology spread or affinity rules require identical pods to be placed first.`;
+    const message = `node ${name} has room, but its spread or affinity needs other pods of its kind to be placed first.`;
     return { pod, message, nominatedNode: name, victims: [] };
   }
 

@@ -127,8 +127,7 @@ export function startBackupLoop(
     damageProblem = isNewestDamaged ? 'the newest backup is damaged' : undefined;
     const dueMs = lastMs === undefined ? firstDueMs(notBefore, clock.nowMs()) : nextDueMs(schedule, lastMs, lastMs);
     const nextMs = Math.max(dueMs, earliestRetryMs(damaged, lastMs));
-    if (!Number.isFinite(nextMs))
-      throw new Error(`the schedule "${options.schedule}" matches no existing date, so no backup is ever due`);
+    if (!Number.isFinite(nextMs)) throw new Error(`the schedule "${options.schedule}" names no day that exists`);
     status.nextAt = new Date(nextMs).toISOString();
     return nextMs;
   };

@@ -107,8 +107,7 @@ function issuerProblem({ metadata, spec, status }: Issuer): Problem | undefined 
   const message = ready.message ?? '';
   // Go's HTTP client reports a failed request as: Get "URL": cause.
   const cause = /\b(?:Get|Head|Post) "[^"]*": (.*)/s.exec(message)?.[1];
-  if (cause === undefined)
-    return failure(`cert-manager could not register an account with the ACME server ${server}: ${message}`);
+  if (cause === undefined) return failure(`no account at the ACME server ${server}: ${message}`);
   if (cause.includes('x509:'))
     return failure(
       `the ACME server ${server} is not trusted (${cause}); if it has a private CA, pass --set-file ca=FILE`,

@@ -62,10 +62,7 @@ function wantedBy(rawHeaders: readonly string[]): Wanted | undefined {
   const extra = extraOf(headers);
   if (name === undefined) {
     if (groups.length === 0 && uid === undefined && Object.keys(extra).length === 0) return undefined;
-    throw new ApiError(
-      'BadRequest',
-      'impersonating groups, a UID or extra values requires the Impersonate-User header',
-    );
+    throw new ApiError('BadRequest', 'requested impersonation of groups, uid or extra without impersonating a user');
   }
   if (groups.length + Object.values(extra).flat().length > maxValues) {
     throw new ApiError('BadRequest', `a request may impersonate at most ${maxValues} groups and extra values in total`);

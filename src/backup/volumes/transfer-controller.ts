@@ -65,7 +65,7 @@ export async function runTransferController(context: VolumeBackupContext): Promi
     const rival = phase === '' ? await rivalOf(transfer) : undefined;
     let requeueAfterMs = 0;
     const change: TransferStatus = rival
-      ? { phase: 'Failed', message: `transfer "${rival.metadata?.name}" is already moving or restoring the claim` }
+      ? { phase: 'Failed', message: `transfer "${rival.metadata?.name}" is working on the claim` }
       : await transferSteps[phase]!(context, await readFacts(transfer)).catch(({ message }: Error) => {
           requeueAfterMs = afterErrorMs;
           return { message };

@@ -23,7 +23,7 @@ test.each<[string, Partial<TransferFacts>]>([
   ['canceled', { transfer: { ...transfer, metadata: { deletionTimestamp: 'now' } } }],
   ['does not exist', { claim: claim('b') }],
   ['not a local volume of this claim', { volume: volume('b', 'n1') }],
-  ['replaced or deleted', { volume: undefined }],
+  ['another volume', { volume: undefined }],
   ['expanded', { transfer: { ...transfer, status: { ...status, bytes: 1 } } }],
   ['"n2" is not ready', { node: (name) => (name === 'n1' ? node(name) : undefined) }],
   ['which has the volume', { node: (name) => (name === 'n2' ? node(name) : undefined) }],

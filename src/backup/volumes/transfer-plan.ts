@@ -31,18 +31,16 @@ export function obstacleOf(facts: TransferFacts): string | undefined {
   const { transfer, claim, volume, storageClass } = facts;
   const { spec, status = {} } = transfer;
   const hasBegun = status.phase !== undefined;
-  if (transfer.metadata?.deletionTimestamp) return 'the transfer was canceled';
-  if (!claim || (hasBegun && claim.metadata?.uid !== status.claimUid))
-    return 'the claim does not exist or was replaced';
+  if (transfer.metadata?.deletionTimestamp) return 'it was canceled';
+  if (!claim || (hasBegun && claim.metadata?.uid !== status.claimUid)) return 'the claim does not exist';
   if (claim.metadata?.deletionTimestamp) return 'the claim is being deleted';
-  if (!claim.spec?.volumeName) return 'the claim is not bound: it has no spec.volumeName';
+  if (!claim.spec?.volumeName) return 'the claim names no volume';
   const source = localVolumeOf(claim, volume);
   if (volume && !source) return `"${claim.spec.volumeName}" is not a local volume of this claim`;
   if (!volume && storageClass && storageClass.provisioner !== localDriver)
-    return `the claim's storage class "${claimClass(claim)}" does not use the local driver`;
-  if (hasBegun && source?.volumeId !== status.source?.volumeId)
-    return "the claim's volume was replaced or deleted during the transfer";
-  if (hasBegun && source && source.bytes > status.bytes!) return 'the volume was expanded during the transfer';
+    return `the claim's class "${claimClass(claim)}" is not local`;
+  if (hasBegun && source?.volumeId !== status.source?.volumeId) return 'the claim has another volume now';
+  if (hasBegun && source && source.bytes > status.bytes!) return 'the volume was expanded meanwhile';
   if (!canHoldVolumes(facts.node(spec.node))) return `node "${spec.node}" is not ready, or has no local storage`;
   if (spec.restore) return undefined;
   if (!source) return `the claim's volume "${claim.spec.volumeName}" does not exist`;

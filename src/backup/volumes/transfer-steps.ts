@@ -165,7 +165,7 @@ const rollBack: Step = async (context, facts) => {
   if (!spec.restore && facts.node(source!.node))
     await ask(context, source!.node, { type: 'unseal', volumeId: source!.volumeId });
   await annotateClaim(context, facts, { [transferAnnotation]: null });
-  const failed: TransferStatus = { phase: 'Failed', message: `${cause}. The transfer did not change the claim` };
+  const failed: TransferStatus = { phase: 'Failed', message: `${cause}. The claim is unchanged` };
   // A copy on an unreachable node becomes an orphaned volume, which is no reason to block the claim.
   if (!canHoldVolumes(facts.node(spec.node))) return failed;
   const exists = async (node: string, volumeId: string): Promise<boolean> =>

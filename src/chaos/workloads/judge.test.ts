@@ -88,7 +88,7 @@ test('allows a shrinking StatefulSet to fill a gap first, but reports a pod beyo
 test('reports a rollout that exceeds maxSurge', () => {
   const rolling = (maxSurge: number) => judge(deployment(2, maxSurge), set(2), set(1, 1, 1, 'web-2'));
   expect(rolling(1)).toEqual([]);
-  expect(rolling(0)).toEqual(['at revision 3: web-2 brings web to 3 pods, but only 2 are allowed']);
+  expect(rolling(0)).toEqual(['at revision 3: web-2 brings web to 3 pods, allowed are 2']);
 });
 
 test('reports a Job index that reruns without having failed, and a second Job for one CronJob time', () => {

@@ -117,7 +117,7 @@ export class Judge {
     const siblings = [...this.#replicaSets.values()].filter((one) => controllerOf(one)?.uid === owner.uid);
     const total = siblings.reduce((sum, { spec }) => sum + (spec?.replicas ?? 0), 0);
     const allowed = this.#allowed.get(owner.uid)?.most ?? 0;
-    if (total > allowed) found(`${name} brings ${owner.name} to ${total} pods, but only ${allowed} are allowed`);
+    if (total > allowed) found(`${name} brings ${owner.name} to ${total} pods, allowed are ${allowed}`);
   }
 
   #job(job: Job, found: (what: string) => void): void {

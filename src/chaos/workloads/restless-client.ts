@@ -192,11 +192,7 @@ export function unsettled(log: ObjectLog): string[] {
     const asked = set.spec?.replicas;
     expect(observedGeneration === set.metadata!.generation, set, 'has not been reconciled since its last change');
     const isRolledOut = [replicas, readyReplicas, updatedReplicas].every((count) => count === asked);
-    expect(
-      isRolledOut,
-      set,
-      `has ${replicas} replicas (${readyReplicas} ready, ${updatedReplicas} updated), but ${asked} were requested`,
-    );
+    expect(isRolledOut, set, `has ${replicas}, ready ${readyReplicas}, updated ${updatedReplicas} of ${asked}`);
   }
   for (const job of log.list<Job>(resources.jobs)) expect(isComplete(job), job, 'is not complete');
   return missing;

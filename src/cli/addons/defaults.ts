@@ -67,9 +67,7 @@ export async function enableAddons(
     for (const name of names) if (!(await findAddon(client, name))) await saveAddon(client, name, {});
     progress.done(`add-ons enabled: ${names.join(', ')} ("trimast addon list" shows their state)`);
   } catch (error) {
-    progress.line(
-      `  Warning: not all add-ons were enabled; use "trimast addon enable NAME": ${(error as Error).message}`,
-    );
+    progress.line(`  Warning: add-ons were not enabled; use "trimast addon enable NAME": ${(error as Error).message}`);
   } finally {
     client.close();
   }

@@ -63,7 +63,7 @@ export async function setAddress(given: string | undefined, options: SetAddressO
     rewrite(paths.kubeconfig, (text) => moveKubeconfig(text, move));
     rewriteJson<AgentConfig>(paths.agentConfig, (config) => moveAgent(config, move, moreMasters));
     rewriteJson<MasterConfig>(paths.masterConfig, (config) => moveMaster(config, move));
-    progress.done(`the configuration and certificates now use ${move.to}`);
+    progress.done(`configuration and certificates name ${move.to}`);
     await restart(paths, apiServers, progress);
     if (master && hosts.length === 1)
       progress.line(`This is the only master. On each other machine, run "trimast set-address --master ${move.to}".`);

@@ -125,7 +125,7 @@ export class ClientStream {
     const { tls, address, path } = this.#options;
     const problem = tls && this.#socket instanceof TLSSocket ? serverProblem(this.#socket, tls.ca) : undefined;
     if (problem !== undefined) {
-      this.#end(grpcStatus.unavailable, `the server is not trusted: ${problem}`);
+      this.#end(grpcStatus.unavailable, `the server is not accepted: ${problem}`);
       return;
     }
     const session = connectHttp2(tls ? 'https://peer' : 'http://peer', {
@@ -146,10 +146,8 @@ export class ClientStream {
     call.on('trailers', (headers) => this.#onHeaders(headers));
     call.on('data', (chunk: Buffer) => this.#onData(chunk));
     call.on('error', onError);
-    call.on('end', () => this.#end(grpcStatus.unavailable, 'the server ended the call without a gRPC status'));
-    call.on('close', () =>
-      this.#end(grpcStatus.unavailable, "the call's HTTP/2 stream was closed without a gRPC status"),
-    );
+    call.on('end', () => this.#end(grpcStatus.unavailable, 'the other side ended the call without a status'));
+    call.on('close', () => this.#end(grpcStatus.unavailable, 'the other side closed the connection'));
     [this.#session, this.#call] = [session, call];
     this.#watchLiveness(session);
     this.flush();
@@ -161,8 +159,7 @@ export class ClientStream {
       // First delivers the messages that arrived before the status and are still in the stream's buffer.
       while (this.#call!.readableLength > 0 && !this.#ended) this.#call!.read();
       this.#end(Number(status) as GrpcStatus, decodeMessage(String(message)));
-    } else if (Number(httpStatus) !== 200)
-      this.#end(grpcStatus.unavailable, `the server responded with HTTP status ${httpStatus}`);
+    } else if (Number(httpStatus) !== 200) this.#end(grpcStatus.unavailable, `HTTP status ${httpStatus}`);
   }
 
   #onData(chunk: Buffer): void {
@@ -170,7 +167,7 @@ export class ClientStream {
     while (bytes.length >= messagePrefixBytes && !this.#ended) {
       const end = messagePrefixBytes + bytes.readUInt32BE(1);
       if (bytes[0] !== 0 || end > maxResponseBytes) {
-        this.#end(grpcStatus.internal, 'the server sent a response that is compressed or too large');
+        this.#end(grpcStatus.internal, 'a response is compressed or too long');
         return;
       }
       if (bytes.length < end) break;

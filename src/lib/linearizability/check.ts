@@ -305,7 +305,7 @@ class Search {
     const shown = order.slice(-10).map((operation) => `  ${describe(operation)}`);
     const story = [
       `not linearizable: ${keys.map((key) => JSON.stringify(key)).join(', ')}`,
-      `the longest valid order has ${order.length} operations${order.length > 10 ? '; the last 10 are' : ''}:`,
+      `the longest possible order has ${order.length} operations${order.length > 10 ? ', of which the last 10' : ''}:`,
       ...shown,
       'none of these operations can follow that order:',
       ...stuck.map((operation) => `  ${describe(operation)}`),
@@ -315,7 +315,7 @@ class Search {
 
   #undecided(): Verdict {
     const { keys, operations } = this.#part;
-    const story = `undecided: checking ${operations.length} operations on ${keys.join(', ')} would search more than ${this.#maxStates} states`;
+    const story = `undecided: ${operations.length} operations on ${keys.join(', ')} need more than ${this.#maxStates} states`;
     return { result: 'undecided', keys, story };
   }
 }

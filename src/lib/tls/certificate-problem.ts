@@ -16,31 +16,31 @@ export interface CertificateProblem {
 
 /** Returns a clause to follow the peer's name, such as `its certificate "system:node:worker-1" has expired: ...`. */
 export function explainCertificate({ code, certificate, trusted, host, nowMs }: CertificateProblem): string {
-  if (!certificate) return 'it presented no certificate';
+  if (!certificate) return 'it shows no certificate';
   const its = `its certificate "${commonName(certificate.subject)}"`;
-  const here = `by the clock here it is ${iso(nowMs)}`;
+  const here = `here it is ${iso(nowMs)}`;
   const issuer = trusted.find((one) => certificate.checkIssued(one) && certificate.verify(one.publicKey));
   // An expired CA causes the same error code as an expired certificate, so check both.
   for (const [one, whose] of [
     [certificate, its],
-    [issuer, `the CA "${commonName(issuer?.subject ?? '')}", which signed ${its},`],
+    [issuer, `the authority "${commonName(issuer?.subject ?? '')}", which signed ${its},`],
   ] as const) {
     if (!one) continue;
     if (Date.parse(one.validTo) < nowMs)
       return `${whose} has expired: it was valid until ${iso(Date.parse(one.validTo))}, and ${here}`;
     if (Date.parse(one.validFrom) > nowMs)
-      return `${whose} is not valid yet: it becomes valid at ${iso(Date.parse(one.validFrom))}, and ${here}; check the clocks of both machines`;
+      return `${whose} is not valid yet, only from ${iso(Date.parse(one.validFrom))} on, and ${here}: one of the two clocks is wrong`;
   }
   if (!issuer) {
     const by = commonName(certificate.issuer);
     const names = trusted.map((one) => commonName(one.subject));
     return names.includes(by)
-      ? `${its} was signed by an older or newer CA with the same name, "${by}", whose key is not trusted here`
-      : `${its} was signed by an untrusted CA, "${by}"; the CAs trusted here are: ${names.map((one) => `"${one}"`).join(', ') || 'none'}`;
+      ? `${its} was signed by an older or newer authority of the same name, "${by}", whose key is not trusted here`
+      : `${its} was signed by another authority, "${by}"; trusted here: ${names.map((one) => `"${one}"`).join(', ') || 'none'}`;
   }
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
-    return `${its} is valid for ${namesOf(certificate)}, not for ${host === undefined ? 'the requested host name' : host}`;
-  return `${its} failed verification: ${code}`;
+    return `${its} is for ${namesOf(certificate)}, and not for ${host === undefined ? 'the name that was called' : host}`;
+  return `${its} is not accepted: ${code}`;
 }
 
 /** Whether a connection failed because of the peer's certificate. */
@@ -66,7 +66,7 @@ export function namesOf({ subjectAltName = '' }: X509Certificate): string {
     .map((one) => one.replace(/^(DNS|IP Address):/, ''))
     .filter((one) => one !== '');
   const [addresses, hosts] = [names.filter((one) => isIP(one) !== 0), names.filter((one) => isIP(one) === 0)];
-  return [...addresses, ...hosts].join(', ') || 'no host name or address';
+  return [...addresses, ...hosts].join(', ') || 'no name at all';
 }
 
 function iso(ms: number): string {

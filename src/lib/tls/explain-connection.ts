@@ -47,18 +47,18 @@ export async function explainConnection(options: ExplainOptions): Promise<string
   const theirs = serverProblem(socket, ca, host);
   if (socket.alpnProtocol !== notesProtocol) {
     socket.destroy();
-    return theirs && `the server at ${address} is not trusted: ${theirs}`;
+    return theirs && `${address} is refused: ${theirs}`;
   }
   const note = await exchangeNotes(socket, { nowMs: Date.now(), problem: theirs });
   const parts = [
-    ...(theirs ? [`the server at ${address} is not trusted: ${theirs}`] : []),
+    ...(theirs ? [`${address} is refused: ${theirs}`] : []),
     ...(note?.problem ? [describeClientRefusal(address, note.problem)] : []),
   ];
   if (parts.length === 0) return undefined;
   const aheadMs = (note?.nowMs ?? Number.NaN) - Date.now();
   if (Math.abs(aheadMs) > clockToleranceMs)
     parts.push(
-      `the server's clock is ${Math.round(Math.abs(aheadMs) / 1000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} this machine's`,
+      `its clock is ${Math.round(Math.abs(aheadMs) / 1000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} the one here`,
     );
   return parts.join('; ');
 }

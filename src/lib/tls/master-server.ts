@@ -12,7 +12,5 @@ const mastersOrganization = 'trimast:masters';
 export function checkMasterServer(host: string, certificate: PeerCertificate): Error | undefined {
   const { CN: commonName, O: organizations } = certificate.subject;
   if ([organizations].flat().includes(mastersOrganization)) return checkServerIdentity(host, certificate);
-  return new Error(
-    `the server "${commonName}" is not a master: its certificate lacks the organization "${mastersOrganization}"`,
-  );
+  return new Error(`the server is "${commonName}", not a master: its certificate lacks "${mastersOrganization}"`);
 }

@@ -81,7 +81,7 @@ async function reload(): Promise<void> {
     if (settingsOf(await firewallCmd(list)) !== settingsOf(await firewallCmd('--permanent', list)))
       throw new Error(
         'firewalld needs a reload, but its runtime and permanent settings differ. ' +
-          'To keep the runtime settings, run "firewall-cmd --runtime-to-permanent". Then run "firewall-cmd --reload"',
+          'Save those you need ("firewall-cmd --runtime-to-permanent"), then run "firewall-cmd --reload"',
       );
   }
   await firewallCmd('--reload');

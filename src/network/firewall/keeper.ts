@@ -61,9 +61,7 @@ export class FirewallKeeper {
     this.#running = true;
     this.#cancelTimer?.();
     const ranges = this.#ranges ?? [];
-    const warning = await this.#apply(ranges).catch(
-      (error: Error) => `cannot read the host firewall rules: ${error.message}`,
-    );
+    const warning = await this.#apply(ranges).catch((error: Error) => `cannot read the firewall: ${error.message}`);
     this.#running = false;
     if (this.#stopped) return;
     if (warning !== '' && warning !== this.#warned) {

@@ -45,7 +45,7 @@ beforeAll(async () => {
 
 test.concurrent.for<[string, string, RegExp]>([
   ['expired agent', 'valid master', /^refused: .*has expired/],
-  ['former CA agent', 'valid master', /^refused: .*an untrusted CA/],
+  ['former CA agent', 'valid master', /^refused: .*another authority/],
   ['valid agent', 'valid master', /^accepted$/],
   // Here the agent rejects the master's certificate, which says nothing about the node's membership.
   ['valid agent', 'future master', /^lost: .*not valid yet/],

@@ -190,7 +190,7 @@ export class PeerLane {
       const { replaced, configurationIndex } = answer.value;
       this.#lost(
         new Error(
-          `the peer reports that ${replaced ? 'this member was added again with another disk' : 'this member was removed'}`,
+          `the peer says that ${replaced ? 'another disk has taken the place of this one' : 'this member was removed'}`,
         ),
       );
       if (replaced) onReplaced?.(Number(configurationIndex));
@@ -200,11 +200,7 @@ export class PeerLane {
     if (answer.case !== 'welcome' || this.#open) return;
     const { clusterId, from, lifelinePort } = answer.value;
     if (clusterId !== self.clusterId || Number(from) !== peer.id) {
-      this.#lost(
-        new Error(
-          `the peer is member ${from} of cluster "${clusterId}", but member ${peer.id} of this cluster was expected`,
-        ),
-      );
+      this.#lost(new Error(`member ${from} of cluster "${clusterId}" answers instead of member ${peer.id}`));
       return;
     }
     clearTimeout(this.#timer);

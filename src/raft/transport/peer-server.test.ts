@@ -99,7 +99,7 @@ test('the server denies a caller with the wrong organization, cluster or recipie
   const tls = await ca.issue('m2', 'trimast:masters');
   expect(await call(await ca.issue('node', 'system:nodes'), hello)).toMatch(/PERMISSION_DENIED.*lacks organization/);
   expect(await call(tls, { ...hello, clusterId: 'other' })).toMatch(/PERMISSION_DENIED.*cluster "c"/);
-  expect(await call(tls, { ...hello, to: 3n })).toMatch(/PERMISSION_DENIED.*called member has ID 1/);
+  expect(await call(tls, { ...hello, to: 3n })).toMatch(/PERMISSION_DENIED.*this is member 1/);
 });
 
 test('the server rejects another protocol version, and names both versions', async () => {

@@ -100,7 +100,7 @@ class Refusal extends GrpcError {
 /** Refuses a caller that was removed from the cluster. The caller is notified of its removal, and its stream ends. */
 class RemovedCaller extends Refusal {
   constructor(id: number) {
-    super(`member ${id} is no longer part of this cluster`, grpcStatus.failedPrecondition);
+    super(`member ${id} is not part of this cluster any more`, grpcStatus.failedPrecondition);
   }
 }
 
@@ -110,9 +110,7 @@ class RemovedCaller extends Refusal {
  */
 export class RevokedCaller extends Refusal {
   constructor(commonName: string) {
-    super(
-      `certificate "${commonName}" belongs to a removed master: to let that master rejoin, run "trimast member add"`,
-    );
+    super(`certificate "${commonName}" belongs to a removed master: add it with "trimast member add"`);
   }
 }
 
@@ -212,18 +210,16 @@ export class PeerServer {
     if (hello.protocolVersion !== protocolVersion)
       throw new Refusal(
         `member ${self.memberId} speaks version ${protocolVersion} of the protocol between masters, ` +
-          `but member ${hello.from} speaks version ${hello.protocolVersion}: run the same version of Trimast on both`,
+          `member ${hello.from} version ${hello.protocolVersion}: run the same program on both`,
         grpcStatus.failedPrecondition,
       );
     if (hello.clusterId !== self.clusterId)
-      throw new Refusal(`the called member belongs to cluster "${self.clusterId}", not to "${hello.clusterId}"`);
-    if (Number(hello.to) !== self.memberId)
-      throw new Refusal(`the called member has ID ${self.memberId}, not ${hello.to}`);
+      throw new Refusal(`this is a member of cluster "${self.clusterId}", not of "${hello.clusterId}"`);
+    if (Number(hello.to) !== self.memberId) throw new Refusal(`this is member ${self.memberId}, not ${hello.to}`);
     const { name, address, disk, displaced } = hello;
     const configurationIndex = Number(hello.configurationIndex);
     const caller = { id: Number(hello.from), name, address, disk, displaced, configurationIndex, from, commonName };
-    if (caller.id === self.memberId)
-      throw new Refusal(`the caller has the same member ID (${self.memberId}) as the called member`);
+    if (caller.id === self.memberId) throw new Refusal(`this is member ${self.memberId} itself`);
     if (!accepts(caller, configurationIndex)) throw new RemovedCaller(caller.id);
     return caller;
   }

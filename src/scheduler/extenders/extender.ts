@@ -164,7 +164,7 @@ export class Extender {
       return JSON.parse(text);
     } catch (error) {
       const isLate = (error as Error).name === 'TimeoutError' || (error as Error).name === 'AbortError';
-      const why = isLate ? `no response within ${timeoutMs} ms` : (error as Error).message;
+      const why = isLate ? `no answer within ${timeoutMs} ms` : (error as Error).message;
       throw new Error(`the extender ${url.href} failed: ${why}`, { cause: error });
     }
   }

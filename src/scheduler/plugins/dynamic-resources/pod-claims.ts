@@ -25,8 +25,7 @@ export interface PodClaims {
  * namespace.
  */
 export function readClaims(pod: PodInfo, view: DeviceView, namespaceLabels: Labels | undefined): PodClaims | string {
-  if (!view.isKnown)
-    return 'the scheduler has not yet loaded the ResourceClaims, ResourceSlices and DeviceClasses (resource.k8s.io/v1)';
+  if (!view.isKnown) return 'ResourceClaims, ResourceSlices and DeviceClasses (resource.k8s.io/v1) are not known yet';
   const allocated: ResourceClaim[] = [];
   const waiting: ResourceClaim[] = [];
   const seen = new Set<string>();
@@ -49,7 +48,7 @@ export function readClaims(pod: PodInfo, view: DeviceView, namespaceLabels: Labe
   return { allocated, waiting };
 }
 
-export const notMade = (localName: string) => `the ResourceClaim for "${localName}" has not been created yet`;
+export const notMade = (localName: string) => `the ResourceClaim for "${localName}" is not created yet`;
 
 function problemOfRequests({ spec }: ResourceClaim, view: DeviceView, namespaceLabels: Labels | undefined) {
   for (const [name, { deviceClassName, adminAccess }] of (spec.devices?.requests ?? []).flatMap(alternativesOf)) {
