@@ -3,6 +3,9 @@ import type { Mutant } from './mutants/mutant.ts';
 import { ClusterThread, inThreads } from './runner.ts';
 import type { RunResult } from './world.ts';
 
+/** A run of at least this many seeds is invalid without a successful eviction. */
+const seedsThatMustEvict = 50;
+
 export interface ClusterOptions {
   readonly threads: number;
   readonly stormMs: number | undefined;
@@ -46,9 +49,10 @@ export async function runCluster(
     `${ran} seeds from ${seeds[0]}: ${failed} failed; ` +
       `${(cpuSeconds() / ran).toFixed(2)} s of CPU per seed, ${perHour.toFixed(0)} s per simulated hour`,
   );
-  console.log(`  ${listed(totals)}\n  successful actions: ${listed(actions)}`);
-  if (totals.get('requests')) return failed === 0 ? 0 : 1;
-  console.log('INVALID: the cluster served no request');
+  console.log(`  ${listed(totals)}\n  successful user requests: ${listed(actions)}`);
+  if (!totals.get('requests')) console.log('INVALID: the cluster served no request');
+  else if (ran >= seedsThatMustEvict && !actions.get('evict pods')) console.log('INVALID: no eviction succeeded');
+  else return failed === 0 ? 0 : 1;
   return 1;
 }
 

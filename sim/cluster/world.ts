@@ -55,7 +55,7 @@ export interface RunResult {
   readonly counts: Readonly<
     Record<'simulatedS' | 'writes' | 'elections' | 'faults' | 'requests' | 'podStarts', number>
   >;
-  /** For each kind of user action, how many have ended without an error. */
+  /** The number of the users' successful requests, by verb and resource. */
   readonly actions: Readonly<Record<string, number>>;
   readonly trace: readonly string[];
 }

@@ -21,7 +21,7 @@ export class Users extends Host {
   /** The number of actions in progress. */
   busy = 0;
   acted = 0;
-  /** For each kind of action, how many have ended without an error. */
+  /** The number of successful requests, by verb and resource. */
   readonly succeeded: Record<string, number> = {};
   /** The target of the previous action, if the next action follows up on it. */
   focus: TypedObject | undefined;
@@ -38,9 +38,7 @@ export class Users extends Host {
     for (await sleep(1); this.world.isStormy; await this.#pause()) {
       this.world.nemesis.mayInterrupt();
       this.#run(async () => {
-        const name = prng.pick(scenario.actions);
-        await actions[name]!(this);
-        this.succeeded[name] = (this.succeeded[name] ?? 0) + 1;
+        await actions[prng.pick(scenario.actions)]!(this);
       });
     }
     this.#run(() => this.#tidyUp());
@@ -55,11 +53,11 @@ export class Users extends Host {
   }
 
   /**
-   * Sends one request to a random master, preferring those that are serving.
+   * Sends one request to a random master, preferring those that are serving. A success is counted under `kind`.
    *
    * @throws ApiError if the request fails
    */
-  async call<T>(what: string, send: (client: ApiClient) => Promise<T>): Promise<T> {
+  async call<T>(kind: string, what: string, send: (client: ApiClient) => Promise<T>): Promise<T> {
     const { masters, prng } = this.world;
     const serving = masters.filter(({ plane }) => plane);
     const master = prng.pick(serving.length > 0 ? serving : masters);
@@ -73,33 +71,40 @@ export class Users extends Host {
       throw error;
     });
     this.acted++;
+    this.succeeded[kind] = (this.succeeded[kind] ?? 0) + 1;
     return result;
   }
 
   create([resource, object]: Manifest, namespace?: string): Promise<TypedObject> {
     const metadata = { ...object.metadata, ...(namespace && { namespace }) };
     const what = `creates ${resource.resource} ${namespace ?? ''}/${metadata.name}`;
-    return this.call(what, (client) => client.create(resource, structuredClone({ ...object, metadata })));
+    return this.call(`create ${resource.resource}`, what, (client) =>
+      client.create(resource, structuredClone({ ...object, metadata })),
+    );
   }
 
   delete(resource: GroupVersionResource, object: TypedObject, options: DeleteOptions = {}): Promise<void> {
     const key = keyOf(object);
     const exact = { ...options, preconditions: { uid: uidOf(object) } };
-    return this.call(`deletes ${describe(object)} ${JSON.stringify(options)}`, (client) =>
-      this.world.requests.deletion('user', resource, key, client.delete(resource, key, exact)),
+    return this.call(
+      `delete ${resource.resource}`,
+      `deletes ${describe(object)} ${JSON.stringify(options)}`,
+      (client) => this.world.requests.deletion('user', resource, key, client.delete(resource, key, exact)),
     );
   }
 
   evict(pod: TypedObject): Promise<void> {
     const target = { ...keyOf(pod), uid: uidOf(pod) };
-    return this.call(`evicts ${describe(pod)}`, (client) =>
+    return this.call('evict pods', `evicts ${describe(pod)}`, (client) =>
       this.world.requests.deletion('eviction', resources.pods, target, client.evict(target)),
     );
   }
 
   patch(resource: GroupVersionResource, object: TypedObject, patch: object): Promise<unknown> {
     const what = `patches ${describe(object)} with ${JSON.stringify(patch)}`;
-    return this.call(what, (client) => client.patch(resource, keyOf(object), 'strategic', patch));
+    return this.call(`patch ${resource.resource}`, what, (client) =>
+      client.patch(resource, keyOf(object), 'strategic', patch),
+    );
   }
 
   /**
@@ -107,7 +112,7 @@ export class Users extends Host {
    * that evicted pods with a timed toleration are not scheduled back.
    */
   async setTaint(name: string, key: string, isPresent: boolean): Promise<void> {
-    await this.call(`${isPresent ? 'adds' : 'removes'} the taint ${key} of ${name}`, async (client) => {
+    await this.call('update nodes', `${isPresent ? 'adds' : 'removes'} the taint ${key} of ${name}`, async (client) => {
       const node = await client.get<Node>(resources.nodes, { name });
       const others = (node.spec?.taints ?? []).filter((taint) => taint.key !== key);
       const taints = isPresent ? [...others, { key, effect: 'NoSchedule' }, { key, effect: 'NoExecute' }] : others;
