@@ -1,11 +1,12 @@
 /** `trimast volume give-up`. */
+import { keyOf } from '../../client/object-cache.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';
 import { confirmRecovery } from '../recovery/confirm.ts';
 import { renderTable } from '../render-table.ts';
 import { backupAdvice, lastBackupOf } from '../volumes/backup-advice.ts';
 import { readFacts, type VolumeFacts } from '../volumes/facts.ts';
-import { giveUp, type Loss, planGiveUp } from '../volumes/give-up.ts';
+import { giveUp, type Loss, planGiveUp, savedClaimOf } from '../volumes/give-up.ts';
 import { rowsOf, tableOf } from '../volumes/rows.ts';
 
 const print = (text: string) => void process.stdout.write(text);
@@ -34,13 +35,19 @@ export async function volumeGiveUp(node: string, options: ApiOptions & { yes?: b
   });
 }
 
-function describeLoss({ node, isReachable, volumes, claims, snapshots, contents }: Loss, facts: VolumeFacts): string {
+function describeLoss(loss: Loss, facts: VolumeFacts): string {
+  const { node, isReachable, volumes, claims, pendingClaims = [], snapshots, contents } = loss;
+  const pending = new Set(pendingClaims.map((claim) => keyOf(claim)));
   const rows = tableOf(rowsOf({ ...facts, claims }), facts.nowMs, true);
   const unclaimed = volumes.filter(({ metadata }) => !claims.some(({ spec }) => spec?.volumeName === metadata?.name));
   const parts = [
     isReachable ? `No disk of node "${node}" has the data of:\n` : `On the disks of node "${node}" lie:\n`,
     claims.length > 0 ? renderTable(rows) : '',
-    ...unclaimed.map(({ metadata }) => `volume ${metadata?.name}, which no claim has\n`),
+    ...unclaimed.map((volume) => {
+      const claim = savedClaimOf(volume).find((saved) => pending.has(keyOf(saved)));
+      const state = claim ? `whose deleted claim ${keyOf(claim)} will be recreated, empty` : 'which no claim has';
+      return `volume ${volume.metadata?.name}, ${state}\n`;
+    }),
     ...snapshots.map(({ metadata }) => `snapshot ${metadata?.namespace}/${metadata?.name}\n`),
     contents.length > snapshots.length
       ? `${contents.length - snapshots.length} snapshots that nobody names any more\n`

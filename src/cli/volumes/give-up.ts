@@ -103,7 +103,7 @@ function savedClaimText(claim: PersistentVolumeClaim): string {
 }
 
 /** Returns the replacement saved on the volume, unless the volume no longer refers to the claim that it replaces. */
-function savedClaimOf({ metadata, spec }: PersistentVolume): PersistentVolumeClaim[] {
+export function savedClaimOf({ metadata, spec }: PersistentVolume): PersistentVolumeClaim[] {
   const text = metadata?.annotations?.[savedClaimAnnotation];
   if (text === undefined) return [];
   try {
