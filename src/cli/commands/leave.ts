@@ -28,6 +28,8 @@ import { Progress } from '../progress.ts';
 import { confirmRecovery } from '../recovery/confirm.ts';
 
 const pollMs = 500;
+/** How long `--force` waits for volumes to be unmounted and detached after the pods have stopped. */
+const forcedCleanupMs = 30_000;
 
 export interface LeaveOptions {
   readonly force?: boolean | undefined;
@@ -108,7 +110,9 @@ async function emptyNode(
   const masters = new MasterList(agent.masters, dataPaths(paths.agentData).masters).orderFor(agent.nodeName);
   let told = -1;
   let toldAttachments = '';
+  let cleanupDeadlineMs = deadlineMs;
   for (let turn = 0; ; turn++) {
+    const waitsForVolumes = !force || performance.now() < cleanupDeadlineMs;
     const host = masters[turn % masters.length]!.replace(/:\d+$/, '');
     const transport = new HttpsTransport({
       ...identity,
@@ -118,7 +122,7 @@ async function emptyNode(
     let answer: LeaveAnswer | undefined;
     let reason = '';
     try {
-      const body = JSON.stringify({ node: agent.nodeName, force });
+      const body = JSON.stringify({ node: agent.nodeName, force, waitsForVolumes });
       const bytes = await transport.send({ method: 'POST', path: '/trimast/leave', body, timeoutMs: callTimeoutMs });
       answer = JSON.parse(bytes.toString('utf8')) as LeaveAnswer;
     } catch (error) {
@@ -139,14 +143,24 @@ async function emptyNode(
       told = answer.pods.length;
       progress.done(`${told} pods are still here`);
     }
-    if (performance.now() > deadlineMs)
+    const endsWaitItself = force && waitsForVolumes && answer?.isCleaningUp === true;
+    if (endsWaitItself) cleanupDeadlineMs = Math.min(cleanupDeadlineMs, performance.now() + forcedCleanupMs);
+    // If the time limit ends during the cleanup, `--force` sends one more request, which does not wait for volumes.
+    if (performance.now() > deadlineMs && !endsWaitItself)
       throw new CliError(
         answer
-          ? `the node still has pods: ${answer.pods.join('; ')}. It stays cordoned ("kubectl uncordon" undoes that); try again, or use --force`
+          ? describeTimeout(answer)
           : `the request to drain the node failed: ${reason}. The node may already be cordoned ("kubectl uncordon" undoes that); try again`,
       );
     await new Promise((resolve) => setTimeout(resolve, pollMs));
   }
+}
+
+function describeTimeout({ pods, attachments }: LeaveAnswer): string {
+  const advice = 'stays cordoned ("kubectl uncordon" undoes that); try again, or use --force';
+  return attachments
+    ? `these volumes are still attached: ${attachments.join('; ')}. The node ${advice} to leave anyway, after which they may take about 7 minutes to reach another node`
+    : `the node still has pods: ${pods.join('; ')}. It ${advice}`;
 }
 
 async function refuseIfNeeded(config: MasterConfig): Promise<void> {

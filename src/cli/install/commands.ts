@@ -85,7 +85,10 @@ export function addMachineCommands(program: Command): void {
   program
     .command('leave')
     .description('drain this host and remove it from its cluster; refused if quorum would be lost')
-    .option('--force', 'also delete pods without a controller, and override disruption budgets; implies --yes')
+    .option(
+      '--force',
+      'also delete pods without a controller, override disruption budgets, and wait at most 30 s for volumes to be detached; implies --yes',
+    )
     .option('--yes', 'do not ask for confirmation if volumes remain on this host')
     .option('--timeout <time>', 'time limit for the drain', '5m')
     .action(async (options) => (await import('../commands/leave.ts')).leave(options));

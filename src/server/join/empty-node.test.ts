@@ -13,7 +13,11 @@ interface Cluster {
 }
 
 /** Runs one step for node `n1`. The only claim is `default/data`, and it is bound to the volume `pv-data`. */
-async function step({ pods = [], attachments = [], ready = 'True' }: Cluster, force = false) {
+async function step(
+  { pods = [], attachments = [], ready = 'True' }: Cluster,
+  force = false,
+  waitsForVolumes?: boolean,
+) {
   const node: Node = { spec: { unschedulable: true }, status: { conditions: [{ type: 'Ready', status: ready }] } };
   const deleted: string[] = [];
   const client = {
@@ -26,7 +30,7 @@ async function step({ pods = [], attachments = [], ready = 'True' }: Cluster, fo
     delete: async (_: unknown, { name }: { name: string }) => void deleted.push(name),
   } as unknown as ApiClient;
   const evict = () => Promise.reject(new Error('no pod needs an eviction'));
-  return { ...(await emptyNode({ client, evict }, { node: 'n1', force })), deleted };
+  return { ...(await emptyNode({ client, evict }, { node: 'n1', force, waitsForVolumes })), deleted };
 }
 
 const finishedPod = (deletionGracePeriodSeconds: number): Pod => ({
@@ -43,7 +47,13 @@ const left = { done: true, pods: [], unmanaged: [], deleted: ['n1'] };
 
 it('keeps the Node until its agent has confirmed the deletion of a finished pod', async () => {
   const pods = ['default/db: it has stopped, and the agent has not yet confirmed its cleanup'];
-  expect(await step({ pods: [finishedPod(30)] })).toEqual({ done: false, pods, unmanaged: [], deleted: [] });
+  expect(await step({ pods: [finishedPod(30)] })).toEqual({
+    done: false,
+    pods,
+    unmanaged: [],
+    isCleaningUp: true,
+    deleted: [],
+  });
 });
 
 it('does not wait for a finished pod that only a finalizer keeps', async () => {
@@ -57,7 +67,14 @@ it('keeps the Node while a volume is attached to it, and reports the volume and 
     'volume pv-logs: it is not detached yet (VolumeAttachment csi-pv-logs): no driver',
   ];
   const answer = await step({ attachments: [attachment('pv-data'), failing, attachment('pv-other', 'n2')] });
-  expect(answer).toEqual({ done: false, pods: attachments, attachments, unmanaged: [], deleted: [] });
+  expect(answer).toEqual({
+    done: false,
+    pods: attachments,
+    attachments,
+    unmanaged: [],
+    isCleaningUp: true,
+    deleted: [],
+  });
 });
 
 it('does not wait for a DaemonSet pod or its volumes', async () => {
@@ -70,8 +87,15 @@ it('does not wait for a DaemonSet pod or its volumes', async () => {
   expect((await step({ pods, attachments: [attachment('pv-logs')] })).done).toBe(false);
 });
 
-it('waits for neither a cleanup nor a detach with force, or if the node is lost', async () => {
+it('waits for neither a cleanup nor a detach with force alone, or if the node is lost', async () => {
   const cluster = { pods: [finishedPod(30)], attachments: [attachment('pv-data')] };
   expect(await step(cluster, true)).toEqual(left);
   expect(await step({ ...cluster, ready: 'Unknown' })).toEqual(left);
+});
+
+it('waits for a cleanup and a detach with force, as long as the request asks for it', async () => {
+  for (const cluster of [{ pods: [finishedPod(30)] }, { attachments: [attachment('pv-data')] }]) {
+    expect(await step(cluster, true, true)).toMatchObject({ done: false, isCleaningUp: true, deleted: [] });
+    expect(await step(cluster, true, false)).toEqual(left);
+  }
 });

@@ -23,7 +23,7 @@ export interface EmptyNodeOptions {
 
 export async function emptyNode(
   { client, evict }: EmptyNodeOptions,
-  { node: name, force }: LeaveRequest,
+  { node: name, force, waitsForVolumes = !force }: LeaveRequest,
 ): Promise<LeaveAnswer> {
   const node = await client.get<Node>(resources.nodes, { name }).catch((error: unknown) => {
     if (isReason(error, 'NotFound')) return undefined;
@@ -38,9 +38,9 @@ export async function emptyNode(
     await client.patch(resources.nodes, { name }, 'merge', { spec: { unschedulable: true } });
   if (pods.length === 0) {
     // Waits for the cleanup, because deleting the Node first would delay the detach of its volumes by minutes. There is
-    // no wait with `force`, or for a lost node.
-    const waiting = force || wasLost(node) ? undefined : await pendingCleanup(client, name, items);
-    if (waiting) return waiting;
+    // no wait for a lost node.
+    const waiting = waitsForVolumes && !wasLost(node) ? await pendingCleanup(client, name, items) : undefined;
+    if (waiting) return { ...waiting, isCleaningUp: true };
     await client.delete(resources.nodes, { name });
     return { done: true, pods: [], unmanaged: [] };
   }

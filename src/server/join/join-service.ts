@@ -287,7 +287,9 @@ class Joining {
     if (user.name !== identities.nodeUserPrefix + request.node) requireAdministrator(exchange);
     refuse(nameProblem(request.node));
     const { client, evict, revocations } = this.#options;
-    const answer = await emptyNode({ client, evict }, { node: request.node, force: request.force === true });
+    const force = request.force === true;
+    const waitsForVolumes = typeof request.waitsForVolumes === 'boolean' ? request.waitsForVolumes : undefined;
+    const answer = await emptyNode({ client, evict }, { node: request.node, force, waitsForVolumes });
     const name = identities.nodeUserPrefix + request.node;
     if (answer.done) await revocations?.revoke(name, user.name === name ? user.credential?.issuedMs : undefined);
     return answer;

@@ -89,11 +89,10 @@ export interface SharedFile {
  */
 export interface LeaveRequest {
   readonly node: string;
-  /**
-   * Also deletes pods without a controller, and pods that a disruption budget protects. Does not wait for volumes to be
-   * unmounted or detached.
-   */
+  /** Also deletes pods without a controller, and pods that a disruption budget protects. */
   readonly force: boolean;
+  /** Whether to keep the Node until stopped pods are cleaned up and volumes are detached. The default is `!force`. */
+  readonly waitsForVolumes?: boolean | undefined;
 }
 export interface LeaveAnswer {
   /** Whether the node is empty and has been deleted. */
@@ -105,6 +104,8 @@ export interface LeaveAnswer {
   readonly pods: readonly string[];
   /** The volumes that are not detached yet, each as `volume name: reason`. Set only when no pod is waited for. */
   readonly attachments?: readonly string[];
+  /** Set if only the cleanup of stopped pods or the detach of volumes is left. */
+  readonly isCleaningUp?: boolean;
   /** The pods without a controller, as `namespace/name`. If there are any, nothing was evicted. */
   readonly unmanaged: readonly string[];
 }
