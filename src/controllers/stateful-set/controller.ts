@@ -71,6 +71,10 @@ export function statefulSetController(context: ControllerContext): Runnable {
     const ordinals = [...podAt.keys(), ...wanted.map(({ ordinal }) => ordinal)];
     const needed = new Map(ordinals.map((ordinal) => [ordinal, claimsOf(set, ordinal, podAt.get(ordinal))]));
     await loop.writeStatus(set, plan.status);
+    // A claim whose only owner is a pod that is already gone would be deleted at once, so confirm each pod that is to
+    // own a claim. If one is gone, stop: the watch event for its deletion requeues the StatefulSet.
+    if (!(await allExist(own.filter((pod) => ownsPlannedClaim(pod, needed.get(ordinalOf(set, pod)!)!)))))
+      return undefined;
     // Confirm the StatefulSet with the API server before risking its claims. If the cached one is stale, stop: the
     // watch event for the newer version requeues it.
     if (endangersClaims(set, plan.delete, [...needed.values()]) && !(await isCurrent(set))) return undefined;
@@ -91,6 +95,14 @@ export function statefulSetController(context: ControllerContext): Runnable {
     const isSame = (present: StatefulSet) =>
       !isDeleting(present) && present.metadata?.generation === set.metadata?.generation;
     return confirm(client, resources.statefulSets, set, isSame);
+  }
+
+  async function allExist(cached: readonly Pod[]): Promise<boolean> {
+    let isAnyGone = false;
+    await inBursts(cached, async (pod) => {
+      if (!(await confirm(client, resources.pods, pod, () => true))) isAnyGone = true;
+    });
+    return !isAnyGone;
   }
 
   function releasedWithoutPod(set: StatefulSet, ordinals: readonly number[]): PersistentVolumeClaim[] {
@@ -134,6 +146,13 @@ export function statefulSetController(context: ControllerContext): Runnable {
     const patch = { metadata: { labels: { [podNameLabel]: name } } };
     await gone(client.patch(resources.pods, { namespace, name }, 'merge', patch));
   }
+}
+
+/** Whether the plan writes a claim that has the pod as an owner. */
+function ownsPlannedClaim(pod: Pod, { create, update }: ClaimPlan): boolean {
+  return [...create, ...update].some(({ metadata }) =>
+    metadata?.ownerReferences?.some(({ uid }) => uid === pod.metadata?.uid),
+  );
 }
 
 /**

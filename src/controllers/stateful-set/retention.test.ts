@@ -170,3 +170,18 @@ it('deletes no pod for a scale-down that was undone while the StatefulSet cache 
   await change({ replicas: 1 });
   expect(h.client.all<Pod>(resources.pods).filter(({ metadata }) => metadata?.deletionTimestamp)).toEqual([]);
 });
+
+it.each([
+  ['is gone', false],
+  ['was replaced', true],
+])('does not make a cached pod the owner of its claim if the pod %s', async (_, isReplaced) => {
+  await create(policy('Retain', 'Delete'));
+  h.client.holdWatches(resources.pods);
+  h.client.remove(resources.pods, { ...key, name: 'db-1' });
+  if (isReplaced) h.client.seed(resources.pods, podOf({ name: 'db-1', labels, node: 'n1' }));
+  await change({ replicas: 1 });
+  expect(owners()).toEqual(['', '']);
+  h.client.releaseWatches();
+  await h.client.idle(60);
+  expect(owners()).toEqual(['', isReplaced ? 'db-1' : '']);
+});
