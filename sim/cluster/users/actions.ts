@@ -86,8 +86,9 @@ async function drain(users: Users): Promise<void> {
   const { history, prng } = users.world;
   const node = prng.pick<Node | undefined>(history.nodes);
   if (!node || history.nodes.some(({ spec }) => spec?.unschedulable)) return;
+  const uncordon = () => users.patch(nodes, node, { spec: { unschedulable: false } });
   try {
-    await users.patch(nodes, node, { spec: { unschedulable: true } });
+    await users.undoLaterIfFailed(users.patch(nodes, node, { spec: { unschedulable: true } }), uncordon);
     for (let round = 0; round < drainRounds; round++) {
       const left = history.pods.filter((pod) => pod.spec?.nodeName === node.metadata?.name && isActive(pod));
       await Promise.allSettled(
@@ -96,7 +97,7 @@ async function drain(users: Users): Promise<void> {
       await sleep(1_500);
     }
   } finally {
-    await users.insist(() => users.patch(nodes, node, { spec: { unschedulable: false } }), 'NotFound');
+    await users.insist(uncordon, 'NotFound');
   }
 }
 
@@ -107,12 +108,12 @@ async function drain(users: Users): Promise<void> {
 async function taint(users: Users): Promise<void> {
   const { prng, machines } = users.world;
   const { name } = prng.pick(machines);
+  const untaint = () => users.setTaint(name, repairTaint, false);
   try {
-    await users.setTaint(name, repairTaint, true);
+    await users.undoLaterIfFailed(users.setTaint(name, repairTaint, true), untaint);
     await sleep(prng.pick([3_000, 15_000, 30_000]));
   } finally {
-    if (name !== machines[0]!.name || prng.chance(0.3))
-      await users.insist(() => users.setTaint(name, repairTaint, false), 'NotFound');
+    if (name !== machines[0]!.name || prng.chance(0.3)) await users.insist(untaint, 'NotFound');
   }
 }
 

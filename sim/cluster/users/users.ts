@@ -11,6 +11,8 @@ import { actions } from './actions.ts';
 import { type Manifest, manifestsOf, namespaces, storageClass, widgetDefinition } from './manifests.ts';
 
 const requestTimeoutMs = 10_000;
+/** The time that a delayed request gets to take effect after the last fault has ended. */
+const lateRequestMs = 10_000;
 const outOfService = 'node.kubernetes.io/out-of-service';
 
 const keyOf = ({ metadata }: TypedObject): ObjectKey => ({ namespace: metadata?.namespace, name: metadata!.name! });
@@ -26,6 +28,8 @@ export class Users extends Host {
   /** The target of the previous action, if the next action follows up on it. */
   focus: TypedObject | undefined;
   isSetUp = false;
+  /** The requests that undo changes of unknown outcome. */
+  readonly #lateUndos: (() => Promise<unknown>)[] = [];
 
   protected async main(): Promise<void> {
     const { prng, scenario } = this.world;
@@ -139,6 +143,19 @@ export class Users extends Host {
   }
 
   /**
+   * Awaits a request that the caller will undo. A request that failed may still take effect after it was undone, for
+   * example when a paused master resumes. So if it fails, `undo` is sent once more after all faults have ended.
+   */
+  async undoLaterIfFailed(change: Promise<unknown>, undo: () => Promise<unknown>): Promise<void> {
+    try {
+      await change;
+    } catch (error) {
+      this.#lateUndos.push(undo);
+      throw error;
+    }
+  }
+
+  /**
    * Deletes the Node of a powered-off machine, or taints it as out of service. Calls `repaired` when the machine may be
    * powered on again.
    */
@@ -160,13 +177,17 @@ export class Users extends Host {
 
   /**
    * Recreates the Widget definition after all other actions have ended. Without the definition, the garbage collector
-   * correctly keeps the dependents of deleted Widgets.
+   * correctly keeps the dependents of deleted Widgets. Then undoes the changes of unknown outcome.
    */
   async #tidyUp(): Promise<void> {
     const [resource, { metadata }] = widgetDefinition;
     while (this.busy > 1 || this.world.history.get(resource, metadata!.name!)?.metadata?.deletionTimestamp)
       await sleep(1_000);
     await this.ensure(widgetDefinition);
+    if (this.#lateUndos.length === 0) return;
+    const { events, nemesis } = this.world;
+    await sleep(Math.max(0, nemesis.endsMs - events.nowMs) + lateRequestMs);
+    for (const undo of this.#lateUndos) await this.insist(undo, 'NotFound');
   }
 
   #run(action: () => Promise<unknown>): void {
