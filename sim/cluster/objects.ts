@@ -2,6 +2,7 @@
  * Helpers that inspect API objects. They deliberately do not reuse the product's helpers, so that a bug there cannot
  * also affect the checks.
  */
+import type { Deployment, DeploymentCondition } from '../../src/api/generated/types/apps-v1.ts';
 import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import type { TypedObject } from '../../src/api/types.ts';
 import type { Change } from './history.ts';
@@ -27,6 +28,9 @@ export const readinessOf = ({ status }: Pod | Node): string | undefined =>
   status?.conditions?.find(({ type }) => type === 'Ready')?.status;
 
 export const isReady = (object: Pod | Node): boolean => readinessOf(object) === 'True';
+
+export const progressOf = ({ status }: Deployment): DeploymentCondition | undefined =>
+  status?.conditions?.find(({ type }) => type === 'Progressing');
 
 export const isOwnedBy = (object: TypedObject, owner: TypedObject): boolean =>
   object.metadata?.ownerReferences?.some(({ uid }) => uid === uidOf(owner)) === true &&

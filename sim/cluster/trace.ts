@@ -1,7 +1,7 @@
 /** Formats committed writes as readable trace lines. */
 import type { TypedObject } from '../../src/api/types.ts';
 import type { Change } from './history.ts';
-import { describe, readinessOf, startsDeletion } from './objects.ts';
+import { describe, progressOf, readinessOf, startsDeletion } from './objects.ts';
 
 /** Resources that the trace omits, because their writes are too frequent or do not help to explain a failure. */
 const unreported = /^(leases|events|clusterrole|role|serviceaccounts|controllerrevisions|endpoint)/;
@@ -28,6 +28,7 @@ function factsOf(object: TypedObject | undefined): Record<string, unknown> {
     cordoned: spec?.unschedulable,
     taints: spec?.taints?.filter(({ effect }) => effect === 'NoExecute').map(({ key }) => key),
     ready: object && readinessOf(object as never),
+    progress: object && progressOf(object as never)?.reason,
     disrupted: disruptedPods && Object.keys(disruptedPods),
     ...{ phase, reason, attached, volumesInUse, disruptionsAllowed },
   };

@@ -1,7 +1,9 @@
 /** Tracks the most recent write that an idle, converged cluster would not make. */
+import type { Deployment } from '../../../src/api/generated/types/apps-v1.ts';
 import type { Event } from '../../../src/api/generated/types/core-v1.ts';
+import { resources } from '../../../src/api/types.ts';
 import type { Change } from '../history.ts';
-import { describe, isActive, isReady } from '../objects.ts';
+import { describe, isActive, isOwnedBy, isReady, progressOf } from '../objects.ts';
 import type { World } from '../world.ts';
 
 /** Like a kubelet, an agent rewrites its unchanged status every five minutes. */
@@ -11,6 +13,13 @@ const withoutHeartbeats = (object: unknown) =>
   JSON.stringify(object, (name, value) =>
     name === 'lastHeartbeatTime' || name === 'managedFields' ? undefined : value,
   );
+
+const withoutProgress = (deployment: Deployment) =>
+  JSON.stringify(deployment, (name, value) =>
+    name === 'managedFields' || value === progressOf(deployment) ? undefined : value,
+  );
+
+const hasTimedOut = (deployment: Deployment) => progressOf(deployment)?.reason === 'ProgressDeadlineExceeded';
 
 export class Rest {
   readonly #world: World;
@@ -41,10 +50,23 @@ export class Rest {
     return nowMs - lastMs >= minHeartbeatMs;
   }
 
+  /**
+   * Whether the write only reports that a Deployment with an unready pod has exceeded its progress deadline. Kubernetes
+   * makes this write too, by default ten minutes after the last progress.
+   */
+  #isMissedDeadline({ before, after }: Change<Deployment>): boolean {
+    if (!before || !after || hasTimedOut(before) || !hasTimedOut(after)) return false;
+    if (withoutProgress(before) !== withoutProgress(after)) return false;
+    const { history } = this.#world;
+    const sets = history.list(resources.replicaSets).filter((set) => isOwnedBy(set, after));
+    return history.pods.some((pod) => isActive(pod) && !isReady(pod) && sets.some((set) => isOwnedBy(pod, set)));
+  }
+
   #isExpected(change: Change): boolean {
     const { resource, after } = change;
     if (resource === 'leases') return true;
     if (resource === 'nodes') return this.#isRareHeartbeat(change);
+    if (resource === 'deployments') return this.#isMissedDeadline(change as Change<Deployment>);
     if (resource !== 'events') return false;
     // Allows Events to expire. While some pod is not ready, also allows writes of Events about anything but Nodes,
     // because the reason why it cannot run is reported repeatedly.
