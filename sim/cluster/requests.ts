@@ -16,10 +16,16 @@ const uncertainForMs = 45_000;
 
 const isDefinite = (error: unknown) => error instanceof ApiError && error.code < 500;
 
+interface Deletion {
+  readonly actor: string;
+  readonly sentMs: number;
+  readonly propagationPolicy: string | undefined;
+}
+
 export class Requests {
   readonly #events: EventQueue;
   /** The deletion requests that are pending or had an unknown outcome, by store key. */
-  readonly #deletions = new Map<string, Set<{ readonly actor: string; readonly sentMs: number }>>();
+  readonly #deletions = new Map<string, Set<Deletion>>();
   readonly #uncertainSinceMs = new Map<string, number>();
   #leaderlessMs = 0;
 
@@ -35,10 +41,16 @@ export class Requests {
     this.#leaderlessMs += durationMs;
   }
 
-  async deletion(actor: string, resource: GroupVersionResource, key: ObjectKey, sent: Promise<void>): Promise<void> {
+  async deletion(
+    actor: string,
+    resource: GroupVersionResource,
+    key: ObjectKey,
+    sent: Promise<void>,
+    propagationPolicy?: string,
+  ): Promise<void> {
     const storeKey = objectKey(resource, key.namespace, key.name);
     const open = this.#deletions.get(storeKey) ?? new Set();
-    const request = { actor, sentMs: this.#nowMs };
+    const request = { actor, sentMs: this.#nowMs, propagationPolicy };
     this.#deletions.set(storeKey, open.add(request));
     await sent.catch((error: unknown) => {
       if (isDefinite(error)) open.delete(request);
@@ -49,8 +61,19 @@ export class Requests {
 
   /** Returns the actors whose recent requests could have caused a deletion of this key. */
   deleters(storeKey: string): string[] {
-    const recent = [...(this.#deletions.get(storeKey) ?? [])].filter(({ sentMs }) => this.#isRecent(sentMs));
-    return [...new Set(recent.map(({ actor }) => actor))];
+    return [...new Set(this.#recentDeletions(storeKey).map(({ actor }) => actor))];
+  }
+
+  /** Whether a user's recent request to delete this key names the policy `Background` or `Foreground`. */
+  userCascades(storeKey: string): boolean {
+    return this.#recentDeletions(storeKey).some(
+      ({ actor, propagationPolicy: policy }) =>
+        actor === 'user' && (policy === 'Background' || policy === 'Foreground'),
+    );
+  }
+
+  #recentDeletions(storeKey: string): Deletion[] {
+    return [...(this.#deletions.get(storeKey) ?? [])].filter(({ sentMs }) => this.#isRecent(sentMs));
   }
 
   /** Observes a write. If its outcome is unknown, {@link isUncertain} returns true for `subject` for a while. */

@@ -93,7 +93,14 @@ export class Users extends Host {
     return this.call(
       `delete ${resource.resource}`,
       `deletes ${describe(object)} ${JSON.stringify(options)}`,
-      (client) => this.world.requests.deletion('user', resource, key, client.delete(resource, key, exact)),
+      (client) =>
+        this.world.requests.deletion(
+          'user',
+          resource,
+          key,
+          client.delete(resource, key, exact),
+          options.propagationPolicy,
+        ),
     );
   }
 
