@@ -156,7 +156,7 @@ test('a restore refuses to overwrite an existing claim, and brings back a delete
   expect(await readDevice()).toBe('raw\n');
 }, 400_000);
 
-test('a non-UTF-8 symlink target and a sparse file are restored; restic 0.14 refuses the link and needs a larger --size', async () => {
+test('a non-UTF-8 symlink target and a sparse file are restored; with restic 0.14, Trimast refuses to back up the link, and the restore needs a larger --size', async () => {
   const isOld = /^restic 0\.14\./.test(String(execFileSync('restic', ['version'])));
   await inVolume(files, String.raw`ln -s "$(printf 'caf\351')" odd; truncate -s 100M sparse`);
   if (isOld) {

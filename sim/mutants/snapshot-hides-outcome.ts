@@ -4,6 +4,6 @@ export default mutant(
   'snapshot-hides-outcome',
   'A snapshot may contain a pending proposal, so its outcome is unknown, not refused.',
   'raft/proposal-tracker.ts',
-  "this.failed(lost, 'unknown',",
-  "this.failed(lost, 'refused',",
+  "lost,\n        'unknown',",
+  "lost, 'refused',",
 );

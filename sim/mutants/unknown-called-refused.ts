@@ -4,6 +4,6 @@ export default mutant(
   'unknown-called-refused',
   'A proposal that may be in the log must not be reported as refused.',
   'raft/proposal-tracker.ts',
-  "this.failed(unknown, 'unknown',",
-  "this.failed(unknown, 'no-leader',",
+  "unknown,\n        'unknown',",
+  "unknown, 'no-leader',",
 );

@@ -53,7 +53,7 @@ describe('a node is cut off', () => {
     expect(judged({ a: ['b'], b: ['a'] }, three)).toEqual([]);
   });
 
-  it('on both sides when a two-node cluster is partitioned', () => {
+  it('when a two-node cluster is partitioned, and so is the other node', () => {
     expect(judged({ a: ['b'], b: ['a'] }, new Ring(['a', 'b']))).toEqual(['a', 'b']);
   });
 });
