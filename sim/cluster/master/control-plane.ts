@@ -47,7 +47,18 @@ export interface ControlPlane {
 
 const admin: UserInfo = { name: 'admin', groups: [identities.mastersGroup, identities.authenticatedGroup] };
 const simulatedLoops = new Set(['scheduler', 'controllers']);
-const certificates = { own: { current: { ca: 'simulated CA' } } } as unknown as Certificates;
+/** A CA certificate whose private key was discarded. The API accepts only a real one in a ClusterTrustBundle. */
+const ca = `-----BEGIN CERTIFICATE-----
+MIIBRDCB96ADAgECAhQXIbiPQPKXcmVMJ0mrWn8nVo9dAzAFBgMrZXAwFzEVMBMG
+A1UEAwwMc2ltdWxhdGVkLWNhMCAXDTI2MTIzMDA2MDkxNFoYDzIxMjYxMjA2MDYw
+OTE0WjAXMRUwEwYDVQQDDAxzaW11bGF0ZWQtY2EwKjAFBgMrZXADIQB01DpmZFfB
+bUt+1fmp1fhWtaftWcQDO5PsjTqqvFKLFaNTMFEwHQYDVR0OBBYEFM7nLJLie5wH
++UGff6/c2X9oWyShMB8GA1UdIwQYMBaAFM7nLJLie5wH+UGff6/c2X9oWyShMA8G
+A1UdEwEB/wQFMAMBAf8wBQYDK2VwA0EAo8cMm9x5pUTIkWFfQV6PdgBfIGMclbFC
+LbGAGwqxFX8O3pnrYh3DXZX6zHaI4+dftTJU1aoRaOYOx/957H1EDg==
+-----END CERTIFICATE-----
+`;
+const certificates = { own: { current: { ca } } } as unknown as Certificates;
 
 export function startControlPlane(master: Master, store: Store, raft: RaftNode<unknown>): ControlPlane {
   const { logger, world } = master;
