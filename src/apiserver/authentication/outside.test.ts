@@ -178,6 +178,22 @@ test("caches the token webhook's response for the configured time", async () => 
   await expect(known('good', undefined)).rejects.toThrow('the call to the token webhook failed');
 });
 
+test.each([
+  { returned: undefined, requested: ['vault'], valid: undefined },
+  { returned: undefined, requested: ['vault', 'api'], valid: ['api'] },
+  { returned: [], requested: ['vault'], valid: undefined },
+  { returned: [], requested: undefined, valid: ['api'] },
+  { returned: ['vault'], requested: ['vault', 'api'], valid: ['vault'] },
+  { returned: ['vault'], requested: undefined, valid: undefined },
+])(
+  'if the token webhook returns the audiences $returned for $requested, the token is valid for $valid',
+  async ({ returned, requested, valid }) => {
+    answer = () => ({ status: { authenticated: true, user: { username: 'jane' }, audiences: returned } });
+    const known = webhookTokens({ url, caFile }, ['api'], systemClock);
+    expect((await known('good', requested))?.audiences).toEqual(valid);
+  },
+);
+
 test('retries a webhook after a transient failure', async () => {
   answer = () => ({ status: { authenticated: true, user: { username: 'jane' } } });
   const known = webhookTokens({ url, caFile }, ['api'], systemClock);

@@ -62,17 +62,22 @@ export function webhookTokens(
     const answer = (await endpoint.review(review, timeoutMs).catch((cause: unknown) => {
       throw new TokenError(`the call to the token webhook failed: ${(cause as Error).message}`, { cause });
     })) as { status?: ReviewStatus } | undefined;
-    const verified = verifiedOf(answer?.status ?? {}, audiences);
+    const verified = verifiedOf(answer?.status ?? {}, audiences, defaultAudiences);
     known.set(key, verified ?? null, cacheSeconds * 1000);
     return verified;
   };
 }
 
-function verifiedOf(status: ReviewStatus, audiences: readonly string[]): VerifiedToken | undefined {
+function verifiedOf(
+  status: ReviewStatus,
+  audiences: readonly string[],
+  apiAudiences: readonly string[],
+): VerifiedToken | undefined {
   const { username, uid, groups = [], extra } = status.user ?? {};
   if (!status.authenticated || !username) return undefined;
-  // A webhook that returns no audiences is assumed to accept the requested ones.
-  const common = status.audiences ? status.audiences.filter((one) => audiences.includes(one)) : [...audiences];
+  // As in Kubernetes, a response without audiences makes the token valid only for this API.
+  const valid = status.audiences?.length ? status.audiences : apiAudiences;
+  const common = valid.filter((one) => audiences.includes(one));
   if (common.length === 0) return undefined;
   const all = [...new Set([...groups, identities.authenticatedGroup])];
   return { user: { name: username, uid, groups: all, ...(extra && { extra }) }, audiences: common };
