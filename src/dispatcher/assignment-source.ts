@@ -252,7 +252,10 @@ export class AssignmentSource {
     const { resource, namespace, name } = parseItem(item);
     if (resource === 'nodes') return name === node ? this.#encode(this.#ownNodes.get(name)) : undefined;
     if (resource === 'logpipelines') return this.#encode(this.#logPipelines.get(namespace, name));
-    const isOfLogs = resource === 'secrets' && this.#logItemsOf(node).includes(item);
+    const isOfLogs =
+      resource === 'secrets' &&
+      !this.#logPipelines.isEmpty &&
+      this.#logPipelines.isNeeded(this.#index.namespacesOf(node), item);
     if (!isOfLogs && !this.#index.wants(node, item)) return undefined;
     if (isProjectionItem(item)) return this.#projections.resolve(node, item);
     const key = `${namespace}/${name}`;

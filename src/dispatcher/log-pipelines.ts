@@ -70,6 +70,14 @@ export class LogPipelineItems {
     return [...items].filter((item) => everywhere.has(item) || isFor(namespaces, item));
   }
 
+  /** Whether an existing pipeline that runs on a node with pods in these namespaces needs the item. */
+  isNeeded(namespaces: ReadonlySet<string>, item: Item): boolean {
+    const isLocal = isFor(namespaces, item);
+    return this.#informer
+      .list()
+      .some((pipeline) => (isLocal || isOnEveryNode(pipeline)) && itemsOf(pipeline).includes(item));
+  }
+
   /** Whether the item is a Secret that a pipeline names. */
   namesSecret(item: Item): boolean {
     return this.#informer.list().some((pipeline) => itemsOf(pipeline).includes(item));
