@@ -60,3 +60,15 @@ test("caches agents' responses, and queries only the nodes of the requested pods
   expect(asked.sort()).toEqual(['dead', 'n1', 'n2']);
   expect(await source.pods({ namespace: 'default', labelSelector: 'none=such' })).toEqual([]);
 });
+
+test('omits a node whose response is too large and has no Content-Length, and closes the response', async () => {
+  const { client } = await createTestApi();
+  const response = new PassThrough();
+  response.write(Buffer.alloc(16 * 1024 * 1024, ' '));
+  response.end(JSON.stringify({ node: usage }));
+  const agents = { get: async () => Object.assign(response, { headers: {} }) as unknown as IncomingMessage };
+  const source = new MetricsSource({ client, agents, clock: new ManualClock(0) });
+  const node: Node = { metadata: { name: 'n' }, status: { addresses: [{ type: 'InternalIP', address: '192.0.2.1' }] } };
+  expect(await source.usageOf([node])).toEqual([]);
+  expect(response.destroyed).toBe(true);
+});

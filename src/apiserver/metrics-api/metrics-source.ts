@@ -2,12 +2,12 @@
  * Reads resource usage from the agents on demand. Each response is cached for {@link cacheMs}, so many callers cause
  * one request per node. A node that does not respond is omitted.
  */
-import { text } from 'node:stream/consumers';
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { ApiError } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { bodyOf } from '../../lib/outgoing/index.ts';
 import type { AgentClient } from '../streaming/agent-client.ts';
 import { nodeEndpoint } from '../streaming/agent-endpoint.ts';
 import { type AgentPod, type AgentSummary, nodeMetrics, podMetrics } from './convert.ts';
@@ -122,6 +122,6 @@ export class MetricsSource {
       response.destroy();
       throw new ApiError('InternalError', `the usage summary of node "${name}" is too large`);
     }
-    return JSON.parse(await text(response)) as AgentSummary;
+    return JSON.parse(String(await bodyOf(response, maxAnswerBytes))) as AgentSummary;
   }
 }
