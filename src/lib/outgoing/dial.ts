@@ -61,8 +61,10 @@ export async function dial(
   const isSecure = proxy.protocol === 'https:';
   const proxyHost = proxy.hostname.replace(/^\[|\]$/g, '');
   const tcp = await dial(proxyHost, Number(proxy.port || (isSecure ? 443 : 80)), undefined, signal);
+  // Node.js rejects an IP address as the TLS server name.
+  const servername = isIP(proxyHost) === 0 ? { servername: proxyHost } : {};
   const socket = isSecure
-    ? await secure(tcp, { host: proxyHost, servername: proxyHost, secureContext: trustContext() }, signal)
+    ? await secure(tcp, { host: proxyHost, ...servername, secureContext: trustContext() }, signal)
     : tcp;
   return tunnel(socket, `${host.includes(':') ? `[${host}]` : host}:${port}`, proxy, signal);
 }

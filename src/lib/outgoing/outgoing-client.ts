@@ -103,7 +103,7 @@ export class OutgoingClient {
       protocol: isSecure ? 'https:' : 'http:',
       agent: this.#agentOf(isSecure, isSecure ? proxy : plainProxy),
       host: at.hostname.replace(/^\[|\]$/g, ''),
-      port: Number(at.port || (isSecure ? 443 : 80)),
+      port: Number(at.port || (at.protocol === 'https:' ? 443 : 80)),
       path: plainProxy ? `${url.origin}${path}` : path,
       headers: { ...all, ...(plainProxy && proxyAuthorization(plainProxy)) },
       method,

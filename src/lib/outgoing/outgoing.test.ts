@@ -3,13 +3,13 @@ import 'reflect-metadata';
 import { webcrypto } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer as createPlainServer, type RequestListener, type Server } from 'node:http';
+import { Agent, createServer as createPlainServer, type RequestListener, type Server } from 'node:http';
 import { createServer } from 'node:https';
 import { type AddressInfo, BlockList, connect, type LookupFunction } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as x509 from '@peculiar/x509';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { type CertificateAuthority, createCa, issueCertificate } from '../../pki/certificate-authority.ts';
 import { readHeaderText, writeHeaderText } from '../http/header-text.ts';
 import { cleanPath } from './clean-path.ts';
@@ -150,6 +150,27 @@ describe('proxies', () => {
     expect(await ask({ env }, new URL('http://storage.example/y?z'))).toBe('plain');
     const credentials = Buffer.from('me:se cret').toString('base64');
     expect(asked).toEqual([`CONNECT service.example:443 Basic ${credentials}`, 'GET http://storage.example/y?z']);
+  });
+
+  test('checks the certificate of an https proxy that is given by IP address', async () => {
+    // The machine's CAs do not include the test CA, so a handshake that gets as far as the certificate fails there.
+    const env = { HTTPS_PROXY: url.origin };
+    await expect(ask({ env }, new URL('https://service.example/'))).rejects.toThrow('certificate');
+  });
+
+  test.for([
+    ['https://proxy.invalid', 443],
+    ['http://proxy.invalid', 80],
+  ] as const)('sends plain HTTP through %s to port %i', async ([proxy, port], { onTestFinished }) => {
+    // Stop the request before it opens a connection.
+    const pool = Agent.prototype as unknown as { addRequest(request: unknown, options: { port: number }): void };
+    const spy = vi.spyOn(pool, 'addRequest').mockImplementation((_, options) => {
+      throw Object.assign(new Error('stopped'), { port: options.port });
+    });
+    onTestFinished(() => spy.mockRestore());
+    await expect(ask({ env: { HTTP_PROXY: proxy } }, new URL('http://storage.invalid/'))).rejects.toMatchObject({
+      port,
+    });
   });
 });
 
