@@ -96,19 +96,19 @@ export function toV2(object: V1): V2 {
     desiredReplicas: 0,
   };
   const { annotations: given, ...metadata } = object.metadata ?? {};
-  const others = parsed<OldMetric[]>(given?.[annotations.metrics]) ?? [];
+  const others = parsed<OldMetric[]>(given?.[annotations.metrics], isObjectList) ?? [];
   const metrics: MetricSpec[] = others.map(toNewSpec);
   if (target !== undefined) {
     const cpu = { name: 'cpu', target: { type: 'Utilization', averageUtilization: target } };
     metrics.push({ type: 'Resource', resource: cpu });
   }
-  let currentMetrics = parsed<OldMetric[]>(given?.[annotations.current])?.map(toNewStatus);
+  let currentMetrics = parsed<OldMetric[]>(given?.[annotations.current], isObjectList)?.map(toNewStatus);
   if (current !== undefined && !currentMetrics?.some(isCpuStatus)) {
     const cpu: MetricStatus = { type: 'Resource', resource: { name: 'cpu', current: { averageUtilization: current } } };
     currentMetrics = [cpu, ...(currentMetrics ?? [])];
   }
-  const conditions = parsed<NonNullable<V2['status']>['conditions']>(given?.[annotations.conditions]);
-  const behavior = parsed<NonNullable<V2['spec']>['behavior']>(given?.[annotations.behavior]);
+  const conditions = parsed<NonNullable<V2['status']>['conditions']>(given?.[annotations.conditions], isObjectList);
+  const behavior = parsed<NonNullable<V2['spec']>['behavior']>(given?.[annotations.behavior], isObject);
   const own = Object.entries(given ?? {}).filter(([name]) => !(Object.values(annotations) as string[]).includes(name));
   return {
     ...object,
@@ -125,13 +125,24 @@ export function toV2(object: V1): V2 {
   };
 }
 
-/** Annotations can be edited by hand. As in Kubernetes, an unparsable one is ignored. */
-function parsed<T extends object | undefined>(text: string | undefined): T | undefined {
+/** Annotations can be edited by hand. As in Kubernetes, one that is unparsable or has the wrong shape is ignored. */
+function parsed<T extends object | undefined>(
+  text: string | undefined,
+  hasShape: (value: unknown) => boolean,
+): T | undefined {
   if (text === undefined) return undefined;
   try {
     const value = JSON.parse(text) as unknown;
-    return typeof value === 'object' && value !== null ? (value as T) : undefined;
+    return hasShape(value) ? (value as T) : undefined;
   } catch {
     return undefined;
   }
+}
+
+function isObject(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function isObjectList(value: unknown): boolean {
+  return Array.isArray(value) && value.every(isObject);
 }
