@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Assignment_Action as Action } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import { NetworkService } from '../../gen/trimast/network/v1/network_pb.ts';
 import { type Clock, ManualClock, systemClock } from '../../lib/clock.ts';
@@ -176,4 +176,24 @@ it('saves a pod-scoped view with the unresumable revision 1 for older agents, an
   expect(readFileSync(join(folder, 'network.json'), 'utf8')).toContain('"revision":"1"');
   startFeed([master.address]);
   expect((await master.call(2)).request.resumeRevision).toBe(3n);
+});
+
+it('clears the suspects 5 s after it lost its master, even while its retries keep failing', async () => {
+  const master = await fakeMaster();
+  const clock = new ManualClock();
+  const setTimer = vi.spyOn(clock, 'setTimer');
+  const { feed, view } = startFeed([master.address], clock);
+  const setSuspects = vi.spyOn(view, 'setSuspects');
+  let stream = await master.call(1);
+  stream.write({ full: true, revision: 1n, suspects: { nodes: ['n2'] } });
+  await feed.live;
+  for (const [index, retryMs] of [25, 50].entries()) {
+    stream.end();
+    await vi.waitUntil(() => setTimer.mock.calls.some(([ms]) => ms === retryMs), { timeout: 10_000 });
+    clock.advance(retryMs);
+    stream = await master.call(index + 2);
+    expect(setSuspects).toHaveBeenLastCalledWith(['n2']);
+    clock.advance(3_000);
+  }
+  expect(setSuspects).toHaveBeenLastCalledWith([]);
 });

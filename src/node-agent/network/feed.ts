@@ -196,6 +196,7 @@ export class NetworkFeed {
           cancelTimer();
           view.begin(response.full);
           this.#cancelSuspects?.();
+          this.#cancelSuspects = undefined;
           view.setSuspects(response.suspects?.nodes ?? []);
           this.#setBgp(response.bgp);
           logger.info({ master: address, full: response.full }, 'network stream established');
@@ -251,8 +252,8 @@ export class NetworkFeed {
   #lost(address: string, reason: unknown): void {
     const { clock, logger, random } = this.#options;
     if (this.#abort.signal.aborted) return;
-    this.#cancelSuspects?.();
-    this.#cancelSuspects = clock.setTimer(SUSPECTS_LIFE_MS, () => this.#options.view.setSuspects([]));
+    // The timer runs from the loss of the last established stream, so a failed retry does not restart it.
+    this.#cancelSuspects ??= clock.setTimer(SUSPECTS_LIFE_MS, () => this.#options.view.setSuspects([]));
     const wait = Math.min(FIRST_RETRY_MS * 2 ** Math.min(this.#failures++, 10), MAX_RETRY_MS);
     const delayMs = wait * (0.5 + random());
     logger.info(
