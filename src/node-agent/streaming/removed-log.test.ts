@@ -39,3 +39,10 @@ test('fails if a compressed file is deleted before it is read', async () => {
   writeFileSync(join(folder, '2.log'), lines(0, 10));
   await expect(read('')).rejects.toMatchObject({ code: 'ENOENT' });
 });
+
+test('tailLines prints the whole of a line whose parts are in different read blocks', async () => {
+  const part = 'x'.repeat(16_000);
+  const partials = `2026-01-02T03:04:05.1Z stdout P ${part}\n`.repeat(5);
+  writeFileSync(join(folder, '0.log'), lines(0, 2) + partials + lines(2, 3));
+  expect(await read('tailLines=1')).toHaveLength(5 * part.length + '2\n'.length);
+});

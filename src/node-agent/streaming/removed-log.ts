@@ -44,13 +44,15 @@ export async function* readRemovedLog(
 
 /** Yields the last `count` lines, and buffers only the chunks needed for them. */
 async function* lastLines(parts: AsyncIterable<Buffer>, count: number): AsyncGenerator<Buffer> {
+  if (count === 0) return;
   const kept: { part: Buffer; lines: number }[] = [];
   let lines = 0;
   for await (const part of parts) {
     const own = feedsIn(part);
     kept.push({ part, lines: own });
     lines += own;
-    while (kept[0] && lines - kept[0].lines >= count) lines -= kept.shift()!.lines;
+    // Keep the chunk with the line feed before the first wanted line, because that line may start in it.
+    while (kept[0] && lines - kept[0].lines > count) lines -= kept.shift()!.lines;
   }
   for (const { part } of kept) {
     let start = 0;
