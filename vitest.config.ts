@@ -15,8 +15,8 @@ export default defineConfig({
           name: 'unit',
           include: [unitPattern],
           setupFiles: ['tools/test/fixed-seed.ts'],
-          // The timeouts are far longer than any test needs. They still catch a hang, but a disk that stalls for
-          // seconds fails no test.
+          // The timeouts are generous. They still catch a hang, but a disk that stalls for seconds should not fail a
+          // test.
           testTimeout: 120_000,
           hookTimeout: 120_000,
           expect: { poll: { timeout: 60_000, interval: 10 } },

@@ -8,9 +8,9 @@
  * directory, starts a control plane, writes admin.kubeconfig there and prints `NAME pid PID` for each process. The down
  * script stops the control plane. Without the scripts, only Trimast is measured.
  *
- * The systems take turns, and the waiting one is paused with SIGSTOP. The first turn of each measurement is a warm-up.
- * The target is a ratio of the medians or an absolute limit. MEASURE selects measurements by a substring of their
- * names; by default all run. The results are printed, and saved as api.json if both systems were measured.
+ * The systems take turns, and the waiting one is paused with SIGSTOP. Repeated measurements start with a warm-up round.
+ * Most have a target: a ratio of the medians, an absolute limit, or both. MEASURE selects measurements by a substring
+ * of their names; by default all run. The results are printed, and saved as api.json if both systems were measured.
  *
  * kube-controller-manager and kube-scheduler are stopped first, because they would lose their leases during a pause.
  * Trimast's controllers and scheduler keep running and count toward its cost.

@@ -1,5 +1,5 @@
 /**
- * Failover of three real masters on slow disks and links:
+ * Measures the failover of three master processes on slow disks and links:
  *
  *     ./trimast bench availability [--fsync MS] [--rtt MS] [--faults kill,freeze,power-off] [--rounds N]
  *       [--steady MINUTES]
@@ -7,8 +7,9 @@
  * `--fsync` is added to every sync of every master, and `--rtt` to the round trip between masters. A client writes to a
  * follower, whose responses are delayed by half a round trip. The result is the time from the fault until a write that
  * started after the fault is acknowledged; the limit is 1 s + 10 × (fsync + round trip). `--steady` first counts
- * elections without faults. The exit code is 1 for a missed limit, an election without a fault, or a lost write. Each
- * invocation has its own cluster, so several can run side by side. It needs root and a C compiler.
+ * elections without faults. The exit code is 1 for failures such as a missed limit, an election in the steady period, a
+ * lost write or a crash. Each invocation has its own cluster, so several can run side by side. It needs root and a C
+ * compiler.
  */
 import { setTimeout } from 'node:timers/promises';
 import { Cluster, waitFor } from '../e2e/support/cluster.ts';

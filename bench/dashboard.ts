@@ -3,8 +3,8 @@
  *
  * It first loads the overview, signed in and with an empty cache. A one-word page from an idle server is the baseline.
  * For the list of all pods it then measures the time to the first rows, the time to filter, the delay until a change
- * appears, the tab's memory, and the master's CPU use for an idle open page. Each result is printed with its target. On
- * a busy machine, only bytes, memory and CPU time are meaningful.
+ * appears, and the tab's memory. It also measures the master's CPU use while either page is open and idle. Each result
+ * except the baseline has a target. On a busy machine, only bytes, memory and CPU time are meaningful.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -170,7 +170,7 @@ function momentOf(page: Page, text: string): Promise<number> {
   }, text);
 }
 
-/** Returns the memory of the tab's renderer process, as Chromium's task manager counts it. */
+/** Returns the private dirty memory, in bytes, of the largest renderer process, which is taken to be the tab's. */
 async function tabMemory(browser: Browser): Promise<number> {
   const session = await browser.newBrowserCDPSession();
   const { processInfo } = await session.send('SystemInfo.getProcessInfo');

@@ -1,12 +1,13 @@
 /**
- * Measures the CPU time that a Deployment costs the leader's API thread: until all replicas are available, for a
+ * Estimates the CPU time that a Deployment costs the leader's API thread: until all replicas are available, for a
  * rolling update, and for the deletion.
  *
  *   ./trimast bench deployment-cost [REPLICAS] [NODES]     default 1000 and 100
  *
- * The real API, a single-member store, the controllers, the scheduler and the dispatcher's side of each agent all run
- * in this process. The agents are simulated like hollow nodes. There are no sockets or other masters, so other load on
- * the machine has little effect. Use `node --cpu-prof` for a breakdown.
+ * The API, a single-member store, the controllers, the scheduler and the dispatcher's side of each agent all run in
+ * this process, and the result is the CPU time of the whole process. The agents are simulated like hollow nodes. There
+ * are no sockets or other masters, so other load on the machine has little effect. Use `node --cpu-prof` for a
+ * breakdown.
  */
 import type { Deployment } from '../src/api/generated/types/apps-v1.ts';
 import type { Node, Pod, PodStatus } from '../src/api/generated/types/core-v1.ts';

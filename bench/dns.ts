@@ -4,8 +4,8 @@
  *     node bench/dns.ts [--seconds 5] [--services 5000] [--rate 5000]
  *
  * The server runs in its own process on loopback, with the given number of Services and a cache of upstream responses.
- * Each kind of query has two results. Responses per second of the server's CPU time is the capacity of one core,
- * independent of other load. Latency is measured at a steady rate.
+ * Each kind of query has two results. The responses per second of the server's CPU time estimate the capacity of one
+ * core, and depend little on other load. Latency is measured at a steady rate.
  */
 import { fork } from 'node:child_process';
 import { createSocket } from 'node:dgram';

@@ -1,10 +1,11 @@
 /**
- * Compares Trimast's etcd API with etcd, using etcd's `benchmark` tool, three members each and mutual TLS:
+ * Compares Trimast's etcd API with etcd, with three members each and mutual TLS. etcd's `benchmark` tool generates the
+ * load, except for the writes through Trimast's streaming API:
  *
  *   TRIMAST_ETCD_BIN=DIR ./trimast bench etcd [ROUNDS] [MEASURE...]     default 3 rounds, all measurements
  *
- * DIR holds etcd and benchmark. The systems take turns, and the waiting one is paused with SIGSTOP. The result is the
- * ratio of the medians. It is printed, and saved as etcd.json unless MEASURE is given.
+ * DIR holds etcd and benchmark. The systems take turns, and the waiting one is paused with SIGSTOP. The ratio of the
+ * median rates is printed. The figures of all rounds are saved as etcd.json unless MEASURE is given.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';

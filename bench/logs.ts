@@ -2,9 +2,9 @@
  * Measures log delivery from files to a receiver: `./trimast bench logs [SECONDS] [LINES-PER-SECOND] [KILLS]` (default
  * 30, 100000 and 3).
  *
- * Ten containers write numbered JSON lines, their logs are rotated at 10 MiB, and the agent and the receiver are killed
- * alternately. Every line must arrive. Reports the agent's memory and its CPU time per line, including parsing and
- * metadata.
+ * Ten simulated containers write numbered JSON lines, and their logs are rotated at 10 MiB. The faults alternate
+ * between killing the agent and closing the receiver for a second. Every line must arrive. Reports the agent's memory
+ * and its CPU time per line, including parsing and metadata.
  */
 import type { ChildProcess } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';

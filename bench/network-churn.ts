@@ -4,7 +4,8 @@
  *
  * The pods are real containers with addresses, DNS names, Services, a NetworkPolicy and some host ports. Meanwhile the
  * leader and the agents are killed in turn, and connections through ClusterIPs and node ports must keep working. The
- * exit code is 1 if a connection breaks or a deleted pod leaves any state on a node.
+ * exit code is 1 if a connection breaks, not all pods run and disappear in time, or a deleted pod leaves network state,
+ * a DNS name or an endpoint behind.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';

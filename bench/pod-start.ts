@@ -49,8 +49,8 @@ const stretches = [
   'to the end',
 ];
 /**
- * The indexes of the intervals in which containerd starts nothing. Extra time in these intervals is Trimast's overhead,
- * even on a busy machine.
+ * The indexes of the intervals in which containerd starts nothing. Extra time in these intervals is counted as
+ * Trimast's overhead, because other load on the machine affects them least.
  */
 const idleStretches = [0, 2, 4];
 const marks: number[][] = [];

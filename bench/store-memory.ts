@@ -12,7 +12,7 @@ import { StoreStateMachine } from '../src/store/store-state-machine.ts';
 const { positionals } = parseArgs({ allowPositionals: true });
 const [puts = 1_000_000, keys = 100_000, valueBytes = 1_024] = positionals.map(Number);
 const packEntries = 256;
-/** The number of puts between compactions. */
+/** The approximate number of puts between compactions. */
 const compactEvery = 10_000;
 const keptHistoryBytes = 64 << 20;
 

@@ -2,12 +2,13 @@
  * Measures streams through kubectl, load balancer, master and agent to a container: `./trimast bench streams [MIB]`
  * (default 1024).
  *
- * - exec and cp in both directions, port-forward, and logs -f at 50 MB/s, each verified by SHA-256
+ * - exec and cp in both directions, port-forward, and logs -f at up to 50 MB/s, each verified by SHA-256
  * - as a baseline, exec in both directions with containerd's own client on the node
  * - exec while other clients stop reading their streams, which must neither block other streams nor fill memory
+ * - the time to restart the agent, with and without an open exec
  *
- * To measure another cluster, run `KUBECONFIG=FILE TRIMAST_BENCH_IMAGE=NAME ./trimast bench streams MIB other`. The
- * image needs busybox's sh, tar, sha256sum and httpd.
+ * To measure another cluster, without the baseline and the restarts, run `KUBECONFIG=FILE TRIMAST_BENCH_IMAGE=NAME
+ * ./trimast bench streams MIB other`. The image needs busybox's sh, tar, sha256sum and httpd.
  */
 import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -29,7 +30,7 @@ const logSeconds = Math.min(20, Math.max(4, Math.round(mib / 50)));
 const sampleMs = 200;
 
 const cluster = new Cluster();
-/** A directory in memory, like the container's volume, so that the disk is not measured. */
+/** The directory is in memory if /dev/shm exists, like the container's volume, so that the disk is not measured. */
 const folder = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'trimast-streams-'));
 const kubeconfig = isOther ? kubeconfigOfOther : cluster.kubeconfig;
 const pod = `

@@ -4,8 +4,9 @@
  *   ./trimast bench typed-grpc [ROUNDS] [WORK]     default 5, and all; WORK is a word such as `creates`
  *
  * The API server runs in its own process with real TLS, HTTP/2, authorization and admission, on a single-member store.
- * One client uses each form in turn, on one connection, with the same objects and the same concurrency.
- * `TRIMAST_SERVER_FLAGS=--cpu-prof` profiles the server. `TRIMAST_FORMS=rest,together` selects the forms.
+ * One client uses each protocol variant (see `Form`) in turn, on one connection, with equivalent objects and the same
+ * concurrency. `TRIMAST_SERVER_FLAGS=--cpu-prof` profiles the server. `TRIMAST_FORMS=rest,together` selects the
+ * variants.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';

@@ -43,7 +43,10 @@ const ticksOf = (pid: number) => {
 const marker = (number: number) => `write-${String(number).padStart(6, '0')}-`;
 const valueOfWrite = (number: number) => marker(number).padEnd(valueBytes, 'x');
 
-/** Resolves when the stream ends with one of the HTTP `statuses` and, for gRPC, with status OK. Rejects otherwise. */
+/**
+ * Resolves when the stream ends. Rejects if it fails, its HTTP status is not among `statuses`, or its trailers hold a
+ * gRPC error.
+ */
 function ended(stream: ClientHttp2Stream, statuses: readonly number[]): Promise<void> {
   return new Promise((resolve, reject) => {
     let problem: string | undefined = 'no answer';

@@ -5,8 +5,8 @@ import type { Answer, FuzzCase } from './types.ts';
 const maxRequestMs = 15_000;
 
 /**
- * Errors for which Kubernetes also returns a 500: an unreachable admission webhook, conversion webhook, aggregated
- * server or node, or a cluster whose ServiceCIDRs were deleted.
+ * Messages of server errors that are not violations, because Kubernetes also fails in these cases: a failed call to an
+ * admission webhook, conversion webhook, aggregated server or node, or no Service IP to allocate.
  */
 const failuresOfOthers = [
   /failed calling webhook/,
@@ -62,8 +62,8 @@ function judgeStatus(code: number, text: string): string | undefined {
 }
 
 /**
- * Whether the request was rejected and so must have left the state unchanged. DELETE is exempt, because deleting a
- * collection can fail partway.
+ * Whether the request was rejected and so must have left the state unchanged. Raw cases are exempt. So is DELETE,
+ * because deleting a collection can fail partway.
  */
 export function mustNotChange(request: FuzzCase, answer: Answer): boolean {
   if (request.kind !== 'http' || answer.status < 400) return false;

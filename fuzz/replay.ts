@@ -1,4 +1,7 @@
-/** Replays recorded requests and returns the invariant violations. */
+/**
+ * Replays recorded requests and returns the problems found: invariant violations, unexpected status codes and errors
+ * that the server logged.
+ */
 import { judge, mustNotChange } from './judge.ts';
 import type { CorpusEntry, Target } from './types.ts';
 

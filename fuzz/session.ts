@@ -33,7 +33,7 @@ export interface SessionOptions {
   readonly onStep?: (step: number, request: FuzzCase, answer: Answer) => void;
 }
 
-/** The number of earlier writes kept with a finding, enough to see what led to it. */
+/** The maximum number of earlier writes that are kept with a finding, to help explain it. */
 const maxKeptBefore = 60;
 
 export async function runSession(options: SessionOptions): Promise<SessionResult> {
@@ -77,7 +77,7 @@ function parsed(body: Buffer): unknown {
   try {
     return JSON.parse(body.toString());
   } catch {
-    // The body is compressed or truncated.
+    // The body may be compressed, truncated or empty.
     return undefined;
   }
 }

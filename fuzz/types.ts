@@ -31,7 +31,7 @@ export interface RawCase {
 export type FuzzCase = HttpCase | RawCase;
 
 export interface Answer {
-  /** The HTTP status code, or 0 if the connection closed without a response. */
+  /** The HTTP status code, or 0 if no response arrived. It is always 0 for a raw case, whose response is not parsed. */
   readonly status: number;
   readonly contentType: string;
   readonly body: Buffer;

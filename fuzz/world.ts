@@ -74,7 +74,10 @@ export class World {
     return this.known.length === 0 ? undefined : this.prng.pick(this.known);
   }
 
-  /** Remembers the objects, continue tokens, bearer tokens and revision in a response. */
+  /**
+   * Remembers the revision, continue token, bearer token and objects in a response. Of a list, it keeps only the first
+   * three objects.
+   */
   learn(definition: ResourceDefinition | undefined, body: unknown): void {
     if (typeof body !== 'object' || body === null) return;
     const { metadata, items, status } = body as {

@@ -1,4 +1,7 @@
-/** Failover of three members for every combination of disk and link latency; see lasting.ts. */
+/**
+ * Measures the failover time of a three-member cluster for each combination of the disk and link latencies in
+ * lasting.ts.
+ */
 import { failoverLimitMs, fsyncsMs, type Lasting, roundTripsMs } from './lasting.ts';
 import { SimulationThread } from './runner.ts';
 

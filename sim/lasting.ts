@@ -23,7 +23,10 @@ export interface Lasting {
   readonly fsyncMs: number;
   readonly roundTripMs: number;
   readonly strike: (typeof strikes)[number];
-  /** The time before the fault during which no election may occur. */
+  /**
+   * The minimum time that the cluster runs before the fault. No election may occur meanwhile, unless `disks` is
+   * `mixed`.
+   */
   readonly steadyMs: number;
   /**
    * `mixed`: some disks are fast. `sudden`: all disks are fast until the fault, so no member has measured their
@@ -50,12 +53,18 @@ export function drawLasting(seed: number): Lasting | undefined {
   };
 }
 
-/** The promised maximum write outage after the leader is killed or frozen. */
+/**
+ * Returns the promised maximum write outage after the leader is killed or frozen, if all disks are equally slow. Other
+ * cases are allowed at least twice as long.
+ */
 export function failoverLimitMs({ fsyncMs, roundTripMs }: Pick<Lasting, 'fsyncMs' | 'roundTripMs'>): number {
   return 1_000 + 10 * (fsyncMs + roundTripMs);
 }
 
-/** Returns the scenario with production settings, and with no faults other than the lasting ones. */
+/**
+ * Returns the scenario with realistic limits, without the usual clients, and with no faults other than the lasting
+ * ones.
+ */
 export function lastingScenario(drawn: Scenario, { replicas }: Lasting): Scenario {
   return {
     ...drawn,

@@ -45,7 +45,7 @@ export function drawLosses(seed: number): Losses {
 
 export class Loser {
   readonly #world: World;
-  /** Whether a fault that removes or rolls back disks is in progress. */
+  /** Whether a `#setBack` or `#makeAnew` fault is in progress. */
   #unplugged = false;
 
   constructor(world: World) {
@@ -57,7 +57,7 @@ export class Loser {
     this.#repeat(setsBack ? 250 : 0, 5, () => this.#setBack());
     this.#repeat(forgetEveryMs, 10, () => this.#forget());
     this.#repeat(diskEveryMs, 3, () => this.#loseDisks());
-    // Recreates a majority of the machines only once per run, because no member serves requests during this fault.
+    // Recreates a majority of the machines at most once per run, because this fault takes the whole cluster down.
     this.#repeat(anewEveryMs, 1, () => this.#makeAnew());
     this.#repeat(copyEveryMs, 3, () => this.#copy());
   }

@@ -1,6 +1,6 @@
 /**
- * The simulator's command line; see docs/internals/simulator.md. Exit code 1: a seed failed, a mutant survived, or the
- * run proves nothing.
+ * The simulator's command line; see docs/internals/simulator.md. It exits with 1 if a seed failed, a mutant survived or
+ * the run proves nothing, and with 2 for invalid arguments.
  */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';

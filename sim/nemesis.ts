@@ -8,7 +8,7 @@ export class Nemesis {
   readonly #world: World;
   active = true;
   crashes = 0;
-  /** The follower that is currently isolated. Watchers prefer to connect to it. */
+  /** The follower that `#leaveBehind` has cut off, while that fault lasts. Watchers prefer to connect to it. */
   leftBehind: Member | undefined;
   #damaged = 0;
 
@@ -143,8 +143,8 @@ export class Nemesis {
   }
 
   /**
-   * Notifies some peers that the member's process is gone, as refused connections would. The notice may arrive after
-   * the restart.
+   * Tells some peers that the member's process is gone, as refused connections would. The notice may be false, or
+   * arrive after the restart. Does nothing if the scenario's `falseRumourEveryMs` is 0.
    */
   #tellGone(member: Member, probability: number): void {
     const { prng, events, members, network, scenario } = this.#world;
@@ -179,7 +179,7 @@ export class Nemesis {
     for (const member of members.slice(spared)) this.crash(member, 'with others');
   }
 
-  /** Damages at most a minority of the disks. */
+  /** May damage a log entry on the member's disk. At most a minority of the disks is damaged in one run. */
   #damage(member: Member): void {
     const { prng, members, consensus } = this.#world;
     if (this.#damaged >= Math.floor((members.length - 1) / 2) || member.damaged || !prng.chance(0.8)) return;

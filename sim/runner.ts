@@ -6,7 +6,7 @@ import type { Patch } from './runtime/hooks.ts';
 import type { Task, TaskResult, WorkerOptions } from './worker.ts';
 import type { RunOptions, RunResult } from './world.ts';
 
-/** The number of seeds in one worker task. */
+/** The maximum number of seeds in one task of `runSeeds`. */
 const taskSeeds = 10;
 
 /** A worker thread that has loaded the product, with the given patches applied. */

@@ -43,8 +43,8 @@ export interface Scenario {
 }
 
 /**
- * Each number is the mean time between faults in milliseconds, or the probability of a fault when its trigger occurs. 0
- * disables the fault for this seed.
+ * A field named `…EveryMs` is the mean time between faults. The other numbers, except `downMs`, are the probability of
+ * a fault when its trigger occurs. 0 disables the fault for this seed.
  */
 export interface Nemeses {
   readonly crashEveryMs: number;
@@ -80,7 +80,7 @@ export interface Nemeses {
   readonly downMs: number;
 }
 
-/** No faults. */
+/** Disables every fault in `Nemeses`. Network faults and clock skew are configured separately in `Scenario`. */
 export const quietNemeses: Nemeses = {
   crashEveryMs: 0,
   powerLossEveryMs: 0,
@@ -153,7 +153,8 @@ export function drawScenario(prng: Prng): Scenario {
     busyApi: prng.chance(0.35),
     autopilotStableMs: prng.pick([0, 100]),
     nemeses: {
-      // Disk damage is detected only at a restart, so it enables crashes unless the run is `steady`.
+      // Disk damage is detected only at a restart, so runs with disk damage also have crashes, unless they are
+      // `steady`.
       crashEveryMs: strike(diskDamage ? 1 : 0.5, [150, 400, 1_000]),
       powerLossEveryMs: strike(0.25, [400, 1_200]),
       crashAfterVote: strike(0.25, [0.1, 0.5]),

@@ -1,6 +1,7 @@
 /**
  * One simulation run, in which one seed determines members, network, clients and faults. The safety phase injects
- * faults. Then all faults are healed, and the cluster must make progress and converge to byte-identical replicas.
+ * faults, and then all faults are healed. Unless a new epoch has begun, the cluster must then make progress and
+ * converge to byte-identical replicas.
  */
 import { AssertionError } from '../src/lib/assert.ts';
 import { Prng } from '../src/lib/prng.ts';
@@ -313,8 +314,8 @@ export class World implements Judge {
   }
 
   /**
-   * Runs the simulation for `durationMs`, or until `until` becomes true or the run fails. Returns false if `until` is
-   * given and did not become true in time.
+   * Runs the simulation for `durationMs`, or until `until` becomes true or the run fails. Returns false only if `until`
+   * is given and the time ran out first.
    */
   runFor(durationMs: number, until?: () => boolean): boolean {
     const endMs = this.events.nowMs + durationMs;
@@ -394,7 +395,10 @@ export class World implements Judge {
     );
   }
 
-  /** Checks that a write through every member succeeds and that every member applies all committed entries. */
+  /**
+   * Checks that a write succeeds through each member in `#alive()`, that each of them applies all committed entries,
+   * and that members that lost their disk become voters again.
+   */
   #liveness(): void {
     if (this.#failure !== undefined) return;
     const waiting = new Set(this.#alive());
@@ -445,7 +449,7 @@ export class World implements Judge {
     if (this.#failure === undefined) for (const watcher of this.#watchers) watcher.checkComplete();
   }
 
-  /** Checks that the replicas are byte-identical and match the model. */
+  /** Checks that the live replicas that have applied all committed entries are byte-identical and match the model. */
   #converged(): void {
     if (this.#failure !== undefined) return;
     let first: { id: number; bytes: Buffer } | undefined;
@@ -455,7 +459,7 @@ export class World implements Judge {
       life!.api.enter(() => {
         bytes = Buffer.concat([...(life!.machine.snapshot() as Iterable<Uint8Array>)]);
         this.#holds(id, life!.store, this.model.revision);
-        // Also checks an old revision that compaction must have kept.
+        // Also checks the first revision after the compaction point, which compaction must have kept.
         this.#holds(id, life!.store, Math.min(life!.store.compactedRevision + 1, this.model.revision));
       });
       if (first && !first.bytes.equals(bytes)) this.violation('equal replicas', `members ${first.id} and ${id} differ`);

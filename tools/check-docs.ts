@@ -13,7 +13,10 @@ const manualPage = /(?<!\w\/?)(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g;
 
 const withoutCode = (markdown: string) => markdown.replace(/^```.*?^```/gms, '');
 
-/** Derives anchors from the headings, as GitHub does. */
+/**
+ * Derives anchors from the headings, roughly as GitHub does. It does not number duplicate headings or keep non-ASCII
+ * letters.
+ */
 function anchorsOf(markdown: string): string[] {
   const headings = withoutCode(markdown).match(/(?<=^#+ ).*/gm) ?? [];
   return headings.map((heading) =>

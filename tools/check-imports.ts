@@ -1,6 +1,7 @@
 /**
- * Checks that imports follow the layering in `tools/import-rules.json`. A directory may always import from itself, and
- * the most specific rule applies. Test files may also import any test helper and src/pki.
+ * Checks that imports follow the layering in `tools/import-rules.json`, where the most specific rule applies. A
+ * directory may import from itself, apart from the pairs in `separate`. Test files may also import any test helper and
+ * src/pki. Importing a forwarding module is a violation.
  */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
@@ -54,7 +55,10 @@ export function checkImports(
   }
   return violations;
 
-  /** Whether the target is in a parent directory that the subdirectory's own, stricter rule does not allow. */
+  /**
+   * Whether the target falls under the rule of a parent directory of `folder`, and the rule of `folder` does not list
+   * it.
+   */
   function isForeignRule(target: string, folder: string): boolean {
     const owner = folders.find((candidate) => within(target, candidate));
     return (

@@ -1,6 +1,7 @@
 /**
- * Every function, class and constant that a release exported below `src/` must still be exported from the same path.
- * A module that moves leaves a forwarding module behind. `tools/withdrawn-exports.json` lists the exceptions.
+ * Checks that every function, class and constant that a release exported below `src/`, outside tests and test helpers,
+ * is still exported from the same path. A module that moves leaves a forwarding module behind.
+ * `tools/withdrawn-exports.json` lists the exceptions.
  */
 import { execFileSync } from 'node:child_process';
 import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';

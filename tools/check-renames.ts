@@ -1,6 +1,6 @@
 /**
- * A rename without a sync can leave an empty or missing file after a power cut, so `src` must rename only through
- * durable-file.ts, apart from the exceptions below.
+ * Checks that production code in `src` renames files only through durable-file.ts, apart from the exceptions below. A
+ * rename without a sync can leave an empty or missing file after a power cut.
  */
 import { globSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';

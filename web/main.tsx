@@ -1,4 +1,7 @@
-/** The dashboard's entry point: loads the session and the served kinds, and then shows the page for the current URL. */
+/**
+ * The dashboard's entry point. It hydrates a server-rendered page from the embedded responses, or else loads the
+ * session, kinds and permissions and then renders the page.
+ */
 import { effect, signal } from '@preact/signals';
 import { hydrate, render } from 'preact';
 import { isNobody } from './api/call.ts';
@@ -15,7 +18,7 @@ import { SignIn } from './pages/sign-in.tsx';
 import { Shell } from './parts/shell.tsx';
 import { followLinks, go, route } from './route.ts';
 
-/** The error that prevents the dashboard from starting, or an empty string. */
+/** Why the dashboard has not started, such as a failed request or a rejected sign-in. Empty if there is no error. */
 const problem = signal('');
 const isReady = signal(false);
 const isTrying = signal(false);
@@ -26,7 +29,7 @@ async function begin(): Promise<void> {
   const answer = takeAnswer();
   const enter = code ? () => signIn({ code }) : answer && (() => signInWith(answer));
   const refusal = enter ? await untilAnswered(enter).then(() => '', messageOf) : '';
-  // Send these requests in parallel, because none depends on another.
+  // Clear the previous permissions, and then load the kinds and permissions in parallel with the session.
   forgetRights();
   const places = new Set(['', route.value.namespace]);
   const isKnown = Promise.all([untilAnswered(findKinds), ...[...places].map(findRights)]);
@@ -55,7 +58,10 @@ async function untilAnswered(ask: () => Promise<void>): Promise<void> {
   problem.value = '';
 }
 
-/** A user who cannot list namespaces starts in the first namespace in which that user has a role. */
+/**
+ * If the URL names no namespace or object, sends a user who cannot list namespaces to the first one in which that user
+ * has a RoleBinding.
+ */
 function showOwnNamespace(): void {
   const current = route.value;
   const [first] = namespaces.value;
@@ -109,7 +115,10 @@ if (answers) {
   }
 }
 
-/** Returns the API responses embedded in the page, unless the URL has a sign-in code that may change the user. */
+/**
+ * Returns the API responses embedded in the page. Returns undefined if there are none, or if the URL has a sign-in code
+ * that may change the user.
+ */
 function takeAnswers(): Answers | undefined {
   const block = document.getElementById('sent-along');
   block?.remove();

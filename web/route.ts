@@ -1,5 +1,5 @@
 /**
- * The URL holds the whole state of a view, so that a shared link shows the same view.
+ * The URL holds the page, its filters and its tab, so that a shared link opens the same view.
  *
  *   /ui/                                   the overview
  *   /ui/cluster                            masters and nodes
@@ -36,7 +36,9 @@ export interface ListRoute {
   readonly find: string;
   /** A label selector. */
   readonly labels: string;
-  /** The column to sort by, with a leading `-` for descending order. An empty string sorts by name. */
+  /**
+   * The column to sort by, with a leading `-` for descending order. An empty string selects the list's default order.
+   */
   readonly sort: string;
 }
 

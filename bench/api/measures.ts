@@ -1,4 +1,4 @@
-/** The measurements, in execution order. The list measurements need the pods that an earlier one creates. */
+/** The measurements, in execution order. The list and memory measurements need the pods that an earlier one creates. */
 import { HttpsTransport } from '../../src/client/https-transport.ts';
 import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
 import { figure, medianFigure, namespaces, type Side } from './sides.ts';

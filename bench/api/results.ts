@@ -1,4 +1,4 @@
-/** Prints results as a table, and merges them into the JSON file of earlier results. */
+/** Prints each result, checks it against its targets, and merges it into the JSON file of earlier results. */
 import { existsSync, readFileSync } from 'node:fs';
 import { writeResults } from '../write-results.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Writes to one master at a steady rate without waiting for responses, and records when each acknowledged write started
- * and finished.
+ * Writes to one master at a steady rate, with up to `maxPendingWrites` requests in flight, and records when each
+ * acknowledged write started and finished.
  */
 import { HttpsTransport } from '../../src/client/https-transport.ts';
 import type { ClusterAccess } from '../../src/client/kubeconfig.ts';

@@ -1,4 +1,4 @@
-/** The types of a comparison's measurements and stored results. */
+/** The types and small helpers for a comparison's measurements and stored results. */
 
 export interface Measure {
   readonly name: string;

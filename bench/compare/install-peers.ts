@@ -12,7 +12,7 @@ export interface Peers {
   /** The directory of kube-apiserver, kube-controller-manager and kube-scheduler. */
   readonly kubernetes: string;
   readonly etcd: string;
-  /** etcd's load generator. */
+  /** The path of etcd's load generator. */
   readonly benchmark: string;
   readonly kwok: string;
   /** The directory of kwok's rules for simulated nodes and pods. */

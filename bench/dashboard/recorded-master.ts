@@ -1,7 +1,7 @@
 /**
- * Runs the real API server and the dashboard in a child process, on a single-member store with many pods. All pods are
- * copies of one that was created through the API, so 100,000 are ready within seconds. It serves the parent's requests
- * one at a time.
+ * Runs Trimast's API server and the dashboard in a child process, on a single-member test store with many pods. All
+ * pods are copies of one that was created through the API, so 100,000 are ready within seconds. Answers carry no
+ * request ID, so the parent must send one request at a time.
  */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** The messages that the clients and servers of this benchmark exchange. */
+/** The names, messages and gRPC framing that the clients and servers of this benchmark share. */
 import type { Readable } from 'node:stream';
 
 export const stacks = ['lean-grpc', 'node:http2', 'grpc-js'] as const;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 export class LogWriter {
   readonly #files: readonly string[];
-  /** The number of lines in each log. */
+  /** The number of lines written so far for each container. */
   written = 0;
 
   constructor(folder: string, containers: number) {
@@ -16,8 +16,8 @@ export class LogWriter {
   }
 
   /**
-   * Appends until each log has `count` lines. The lines contain the container's index, because the OpenTelemetry
-   * Collector treats files with the same beginning as one file.
+   * Appends until each container has written `count` lines. The lines contain the container's index, because the
+   * OpenTelemetry Collector treats files with the same beginning as one file.
    */
   writeUntil(count: number): void {
     if (count <= this.written) return;

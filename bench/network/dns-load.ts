@@ -1,7 +1,7 @@
 /**
  * Queries a DNS server at a steady rate from the current network namespace: `node dns-load.ts ADDRESS NAME RATE`. It
- * prints `begun` at the start, and a JSON report when its standard input closes. Queries are not retried; a real client
- * would retry after five seconds.
+ * prints `begun` at the start, and a JSON report after its standard input closes. Queries are not retried; glibc's
+ * resolver would retry after five seconds.
  */
 import { createSocket } from 'node:dgram';
 import { isIPv6 } from 'node:net';

@@ -9,7 +9,10 @@ import { ApiError } from '../../src/api/status.ts';
 import { resources } from '../../src/api/types.ts';
 import type { HttpClient } from '../../src/client/http-client.ts';
 
-/** The longest time that a pod may stay in one stage, including any leader elections. */
+/**
+ * The longest time that a pod may stay in one stage, including any leader elections. It does not apply to a running pod
+ * of kind `runs`.
+ */
 const stageLimitMs = 60_000;
 const retryMs = 200;
 const exitCode = 7;
@@ -36,7 +39,10 @@ export interface Verdict {
 export class PodChurn {
   readonly #client: HttpClient;
   readonly #pods = new Map<string, Followed>();
-  /** The latest state of pods whose watch events arrived before the response to their create request. */
+  /**
+   * The latest state of pods that are not tracked, usually because their watch events arrived before the response to
+   * their create request.
+   */
   readonly #early = new Map<string, Pod>();
   readonly #problems: string[] = [];
   readonly #startsMs: number[] = [];
@@ -45,7 +51,7 @@ export class PodChurn {
   #created = 0;
   #gone = 0;
 
-  /** `lifeMs`: how long a pod runs before it is deleted. */
+  /** `lifeMs` returns how long a pod of kind `runs` stays Running before it is deleted. */
   constructor(client: HttpClient, lifeMs: () => number) {
     this.#client = client;
     this.#life = lifeMs;
@@ -125,8 +131,8 @@ export class PodChurn {
   }
 
   /**
-   * Reports pods that have stayed in one stage for too long, and stops tracking them. Either the pod or its status
-   * update was lost.
+   * Reports pods that have stayed in one stage for too long, and stops tracking them. A lost status update or a stale
+   * watch can cause this.
    */
   checkStages(): void {
     const nowMs = performance.now();
@@ -145,7 +151,7 @@ export class PodChurn {
     console.log(`${new Date().toISOString()} current state of ${name} in the API: ${told}`);
   }
 
-  /** Waits until all pods are gone. A pod that remains is reported as a problem. */
+  /** Waits until every pod is gone or has been reported as stuck. */
   async end(): Promise<Verdict> {
     while (this.#tasks.size > 0 || this.#pods.size > 0) {
       await sleep(retryMs);

@@ -1,6 +1,7 @@
 /**
- * Resident memory of a process, MiB. Anonymous memory belongs to the process alone. File-backed pages (binaries, mapped
- * databases) are shared, and the kernel can reclaim them. Neither includes the page cache of files that are not mapped.
+ * The resident memory of a process, in MiB. Anonymous memory, which here includes shared memory, is mostly private to
+ * the process. File-backed pages (binaries, mapped databases) can be shared, and the kernel can reclaim them. Neither
+ * includes the page cache of files that are not mapped.
  */
 import { readFileSync } from 'node:fs';
 

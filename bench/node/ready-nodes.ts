@@ -1,4 +1,4 @@
-/** Waits until all nodes are Ready, before a benchmark starts. */
+/** Lets a benchmark wait until the expected number of nodes is Ready. */
 
 import { waitFor } from '../../e2e/support/cluster.ts';
 import type { Node } from '../../src/api/generated/types/core-v1.ts';

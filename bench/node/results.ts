@@ -1,4 +1,4 @@
-/** Computes quantiles for the node benchmarks, and keeps each benchmark's latest result in `results/node.json`. */
+/** Computes quantiles for benchmarks, and can save a benchmark's latest result in `results/node.json`. */
 import { existsSync, readFileSync } from 'node:fs';
 import { writeResults } from '../write-results.ts';
 

@@ -6,7 +6,7 @@ export interface SessionEvent {
   readonly node: string;
   /** `lost` also covers a failed attempt to connect. */
   readonly kind: 'began' | 'lost';
-  /** Whether the agent needed a full resync. */
+  /** For `began`, whether the agent needed a full resync. */
   readonly full: boolean;
   readonly atMs: number;
 }

@@ -179,7 +179,7 @@ class Node {
     return Number(readFileSync('/proc/uptime', 'utf8').split(' ')[0]);
   }
 
-  /** Resolves when connections to each ClusterIP reach the expected endpoint. */
+  /** Resolves when a connection to each ClusterIP has reached the given endpoint, or any endpoint if none is given. */
   async reaches(questions: readonly Question[]): Promise<void> {
     this.prober.send(questions);
     await once(this.prober, 'message', { signal: AbortSignal.timeout(timeoutMs) });

@@ -29,7 +29,9 @@ export function slice(number: number, endpoints: Endpoint[]): EndpointSlice {
   };
 }
 
-/** Returns `count` endpoints whose addresses no other Service uses. */
+/**
+ * Returns `count` endpoints for Service `number`. With the same `count`, different Services get different addresses.
+ */
 export function endpointsOf(number: number, count: number): Endpoint[] {
   return Array.from({ length: count }, (_, i) => {
     const address = number * count * 2 + i;

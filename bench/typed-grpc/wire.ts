@@ -1,4 +1,7 @@
-/** Encodes requests and messages by hand, so that the client uses little CPU and every `Form` sends the same object. */
+/**
+ * Builds and splits HTTP/2 messages without a REST or gRPC client library, so that the client uses little CPU and every
+ * `Form` sends the same protobuf encoding of an object.
+ */
 import { encodeAs } from '../../src/api/codec/protobuf/encode.ts';
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Tests the API server's features other than object storage: proxies, certificates, tokens in Secrets, metrics, audit,
- * priority and fairness, and the aggregation layer.
+ * Tests API server features beyond object storage, such as proxies, certificate signing requests, tokens in Secrets,
+ * metrics and the audit log.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

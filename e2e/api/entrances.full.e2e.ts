@@ -1,9 +1,10 @@
 /**
- * Calls every route of a master with every identity, and checks that each call appears in the audit log. Most routes
- * come from the access rules, the service definitions and discovery, so new ones are tested without a change here. The
- * dashboard and registry routes are listed by hand.
+ * Calls a master's routes with every identity, and checks who is served and that each call that gets past the TLS
+ * handshake appears in the audit log. Most routes come from the access rules, the service definitions and discovery, so
+ * new ones are tested without a change here. The dashboard and registry routes are listed by hand.
  *
- * A call that could change something has a malformed body. It counts as served if the handler rejects that body.
+ * To avoid changes, calls use malformed bodies or names that do not exist. Such a call counts as served if it passes
+ * authentication and authorization.
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,7 +29,10 @@ const cluster = new Cluster();
 const ports = new Entrances(cluster);
 const folder = mkdtempSync(join(tmpdir(), 'trimast-entrances-'));
 
-/** The identities and their user names in the audit log. A rejected credential has no user name. */
+/**
+ * The identities and their user names in the audit log. The name is empty for a rejected credential, although some
+ * events do name the user of the revoked certificate.
+ */
 const users = {
   anonymous: 'system:anonymous',
   joinToken: '',
@@ -325,7 +329,10 @@ test('every verb of every REST resource and subresource admits only the authoriz
   await expectTable(routes);
 }, 1_800_000);
 
-/** The smallest request that reaches authorization. Fields 1 and 2 of the request messages are namespace and name. */
+/**
+ * Returns a minimal request that reaches authorization. A request that carries an object has the name and namespace in
+ * the object's metadata. The others have the namespace in field 1 and any name in field 2.
+ */
 function typedRequest({ verb, sends, definition }: Method): Uint8Array {
   const field = (number: number, value: string | Uint8Array) =>
     Buffer.concat([Buffer.from([(number << 3) | 2, value.length]), Buffer.from(value)]);

@@ -1,4 +1,7 @@
-/** For every kind, the output of `kubectl get -o yaml` can be submitted again: it is accepted and changes nothing. */
+/**
+ * Checks that, for every kind that can be read and updated, the output of `kubectl get -o yaml` can be submitted again.
+ * It must be accepted, and change nothing except the metadata that an apply maintains.
+ */
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readYaml, writeYaml } from '../../src/lib/yaml/index.ts';
@@ -41,7 +44,10 @@ afterAll(async () => {
   await server.stop();
 });
 
-/** Returns each object's `get -o yaml` text, keyed by its identity. Omits the default roles, which are all similar. */
+/**
+ * Returns each object's `get -o yaml` text, keyed by its identity. Omits the default RBAC roles and bindings, which are
+ * all similar.
+ */
 async function printed(kinds: readonly string[]): Promise<Record<string, string>> {
   const others = '--selector=!kubernetes.io/bootstrapping';
   const list = await cluster.kubectl(`get ${kinds.join(',')} --all-namespaces ${others} -o yaml`);

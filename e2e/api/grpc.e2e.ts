@@ -1,4 +1,4 @@
-/** Runs the gRPC example clients as users do, including during the loss of the leader. */
+/** Tests the gRPC APIs, mostly by running the example clients as users do, including during the loss of the leader. */
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * Tests the scheduler through kubectl on hollow nodes: preemption with disruption budgets and events, spreading, and
- * the `explain` command.
+ * Tests the scheduler through kubectl on hollow nodes: preemption with disruption budgets and events, spreading, device
+ * allocation, and the `explain` command.
  */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';

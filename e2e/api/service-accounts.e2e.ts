@@ -1,6 +1,6 @@
 /**
- * Pods authenticate to the API as their ServiceAccount with the mounted credentials. A token becomes invalid when its
- * bound object is deleted.
+ * Tests that a pod's mounted token authenticates as its ServiceAccount until the pod is deleted, and that `pki renew`
+ * does not disturb a running pod.
  */
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';

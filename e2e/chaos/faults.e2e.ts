@@ -1,6 +1,6 @@
 /**
- * Runs `trimast chaos run` briefly against a cluster of real processes, with each kind of fault at least once. For a
- * long run, use `./trimast chaos run --duration 1h --every 4s --faults kill,kill,pause,partition`.
+ * Runs `trimast chaos run` briefly against a cluster of real processes, with process, network, clock and disk faults.
+ * For a long run, use `./trimast chaos run --duration 1h --every 4s --faults kill,kill,pause,partition`.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';

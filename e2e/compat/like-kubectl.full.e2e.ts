@@ -1,6 +1,7 @@
 /**
- * Compares `trimast apply`, `get`, `delete`, `scale` and `logs` with the real kubectl. Each program runs the same
- * commands in its own namespace, and their output, exit codes and resulting objects must agree.
+ * Compares `trimast apply`, `get`, `delete`, `scale` and `logs` with the real kubectl. Apart from a few deliberate
+ * differences, the output, exit codes and resulting objects must agree. For commands that write, each program has its
+ * own namespace.
  */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -21,8 +22,8 @@ let client: HttpClient;
 let kubectlMinor: number;
 
 /**
- * Splits a command line into arguments. `@name` stands for a file defined in manifests.ts, and `''` for an empty
- * argument.
+ * Splits a command line into arguments and appends the namespace flag. `@name` stands for a file defined in
+ * manifests.ts, and `''` for an empty argument.
  */
 const argsOf = (line: string, namespace: string) =>
   `${line} -n=${namespace}`.split(' ').map((word) => word.replace(/^@/, `${inputs}/`).replace(/^''$/, ''));

@@ -1,4 +1,4 @@
-/** Extracts the code samples from the pages in docs/integrate and runs them unchanged, twice in a row. */
+/** Extracts code samples from the pages in docs/integrate and runs them unchanged, usually twice in a row. */
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';

@@ -21,7 +21,7 @@ const workstation = async (...args: string[]) => {
   const command = [launcher, ...args, '--kubeconfig', kubeconfig];
   return succeeded(command, await machines.client(...command));
 };
-/** Creates the object through the first of these masters that responds, as a load balancer would. */
+/** Creates a ConfigMap, trying these masters in order until one accepts the write. */
 const write = async (name: string, masters: readonly string[]) => {
   const file = join(work, 'object.json');
   writeFileSync(file, JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name } }));

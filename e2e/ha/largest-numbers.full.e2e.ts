@@ -1,4 +1,7 @@
-/** Sets every integer field of every workload kind to its maximum, on masters with 512 MiB of heap. */
+/**
+ * Sets each integer field of the kinds in `workloadKinds` to the largest candidate value that the API accepts, on
+ * masters with 512 MiB of heap.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -35,8 +38,8 @@ const maxima = [
   0,
 ];
 /**
- * Matches the fields that no new object may set, or may set only together with another field that makes them
- * meaningless.
+ * Matches the refusals that are expected for every candidate value. They concern fields that a new object may not set,
+ * or may set only together with other fields.
  */
 const neverAccepted =
   /ephemeralContainers|activeDeadlineSeconds in \w+ is not|readinessProbe\.termination|volumeClaimTemplate\.metadata|metrics\.(external|object|pods)/;
@@ -89,7 +92,10 @@ afterAll(async () => {
 
 const create = (object: KubernetesObject) => client.create(workloadKinds[object.kind!]!, object);
 
-/** Sets the field to the largest value that the API accepts. Returns the last error message if no value is accepted. */
+/**
+ * Sets the field to the first value in `maxima` that the API accepts. Returns the last error message if no value is
+ * accepted.
+ */
 async function maximize(kind: string, path: string[], name: string): Promise<string | undefined> {
   const isStatus = path[0] === 'status';
   if (isStatus) await create(workload(kind, name));

@@ -36,7 +36,7 @@ async function containers(): Promise<string[]> {
     .sort();
 }
 
-/** Returns the names of the objects that clients see. */
+/** Returns the names of the objects of several common kinds, in all namespaces. */
 async function names(): Promise<string> {
   const kinds = 'configmaps,secrets,deployments,replicasets,pods,services,nodes,serviceaccounts,clusterroles';
   return cluster.kubectl(`get ${kinds} --all-namespaces -o name`);

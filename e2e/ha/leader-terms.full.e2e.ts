@@ -10,7 +10,10 @@ const pods = 2_000;
 const cluster = new Cluster();
 afterAll(() => cluster.destroy());
 
-/** Freezes the leader until another master has scaled a Deployment, so that the new leader's controllers have run. */
+/**
+ * Freezes the leader for 2.5 s to force an election. Then scales a Deployment and waits for its rollout, so that the
+ * new leader's controllers have run.
+ */
 async function changeLeader(round: number): Promise<void> {
   const { pid, term } = await cluster.leader();
   process.kill(pid!, 'SIGSTOP');

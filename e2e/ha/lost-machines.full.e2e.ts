@@ -1,6 +1,6 @@
 /**
- * Destroys the machines of masters. Tests recovery from the last disk, a restore on empty machines, and a workstation
- * that has only a kubeconfig.
+ * Tests recovery after masters lose their disks or their whole machines: from the last remaining disk, and from a
+ * backup on an empty machine.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 /**
- * Kills one or all masters, erases their disks and clones them. No acknowledged write may be lost, and pods must be
- * unaffected.
+ * Tests masters under faults such as kills, partitions, erased disks and cloning. Acknowledged writes must survive, and
+ * killing masters must not disturb pods.
  */
 import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -84,7 +84,7 @@ test('every master serves reads, writes and watches, whether or not it is the le
         kind: 'ConfigMap',
         metadata: { namespace: 'default', name },
       });
-      // A read without resourceVersion is linearizable on any master, at once.
+      // A read without a resourceVersion is linearizable, so every master must return the new object without a retry.
       for (const other of clients) await other.get(resources.configMaps, { namespace: 'default', name });
     }
     const expected = masters.map((master) => `written-to-${master.name}`);

@@ -53,8 +53,8 @@ async function install(machine: Machine): Promise<void> {
 }
 
 /**
- * Scales the Deployment and waits until all its pods are ready. The pods of a machine that is off keep their last
- * status.
+ * Scales the Deployment and waits until all its pods report a ready container. Pods on a machine that is off count too,
+ * because they keep their last container status.
  */
 async function scale(from: Machine, replicas: number): Promise<void> {
   await waitFor('a write', () => from.must('trimast', 'scale', 'deployment', 'web', `--replicas=${replicas}`), 60_000);

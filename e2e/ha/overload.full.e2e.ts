@@ -20,7 +20,7 @@ const nodes = size('TRIMAST_OVERLOAD_NODES', 1_000);
 const pods = size('TRIMAST_OVERLOAD_PODS', 30_000);
 const podsPerDeployment = 500;
 const timeout = 1_800_000;
-/** Polls slowly, because the lists are large. */
+/** The poll interval is long, because the lists are large. */
 const pollMs = 2_000;
 const namespace = 'default';
 const masters = ['master-1', 'master-2', 'master-3'];

@@ -1,6 +1,6 @@
 /**
- * Flips a bit in one replica's data. The corruption must be detected and reported, the replica isolated and rebuilt,
- * and no client may read corrupt data.
+ * Damages one replica's data, by flipping bits or by deleting it. The master must detect the damage, rebuild or reload
+ * its state, and then serve the correct values.
  */
 import { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';

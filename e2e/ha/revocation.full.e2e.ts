@@ -99,7 +99,10 @@ async function startExec({ address, ports: { api } }: Member) {
   return { ended };
 }
 
-/** Revokes the user, and waits until the streams have ended and every request is refused. Prints how long that took. */
+/**
+ * Revokes the user, and waits until the streams have ended and each of `requests` gets a 401. Prints how long that
+ * took.
+ */
 async function revoke(name: string, streams: readonly { ended: Promise<unknown> }[], requests: typeof revoked) {
   await Promise.all(requests.map(({ member, port, path, as }) => answers(200, member, port, path, as)));
   const startedMs = performance.now();

@@ -46,7 +46,10 @@ afterAll(async () => {
 const untilWithdrawn = (...addresses: string[]) =>
   waitFor(`withdrawn masters: [${addresses}]`, async () => `${await withdrawnMasters(cluster)}` === `${addresses}`);
 
-/** A typed gRPC watch through the load balancer, which resumes as the examples do. */
+/**
+ * Starts a typed gRPC watch through the load balancer, which resumes as the examples do. Returns a function that stops
+ * it.
+ */
 function watchOverGrpc(resourceVersion: string, onAdd: (name: string) => void): () => void {
   const credentials = clientCredentials(new PkiDirectory(join(cluster.dir, 'pki')).files('admin'));
   const channel = new grpc.Client(new URL(loadKubeconfig(cluster.kubeconfig).server).host, credentials, {
@@ -101,8 +104,8 @@ test.skipIf(!stock)(
     };
     let count = 0;
     /**
-     * Creates a pod and records it only if the write is acknowledged. A write with an unknown outcome may or may not
-     * reach the watchers.
+     * Creates a pod. Records its creation time only if the write is acknowledged, because a write with an unknown
+     * outcome may or may not reach the watchers.
      */
     const create = async () => {
       const name = `gated-${count++}`;

@@ -1,4 +1,7 @@
-/** Runs `trimast doctor` on two machines, each a master and worker, with a series of network faults. */
+/**
+ * Runs `trimast doctor` on two machines, each a master and worker, under faults such as closed ports, an MTU black hole
+ * and the lack of a leader.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

@@ -60,7 +60,9 @@ async function deploy(version: string): Promise<void> {
   await run(alive(), 'addon', 'enable', 'site', '-f', '/root/site.json');
 }
 
-/** Waits until the site and Traefik each have three ready pods, and no other pods are left. */
+/**
+ * Waits until the cluster has exactly six pods, all ready and none terminating. The site and Traefik have three each.
+ */
 async function settle(): Promise<void> {
   const states = async () => {
     const pods: Pod[] = JSON.parse(await run(alive(), 'get', 'pods', '-A', '-o', 'json')).items;

@@ -1,6 +1,6 @@
 /**
- * Switches the master on a machine that is also a worker from root to its own user, and checks that root can still run
- * the commands that use the master's files.
+ * Tests which user the master runs as, on a machine that is also a worker. Covers switching between root and the user
+ * "trimast", and checks that root can still run the commands that use the master's files.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

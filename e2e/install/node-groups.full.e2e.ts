@@ -1,7 +1,7 @@
 /**
  * Tests that a node group adds machines for pending pods in one step, and removes the machines when the pods are
- * deleted. TRIMAST_NODE_GROUP_PODS sets the number of pods. The default of 8 pods needs 2 machines, and 200 pods need
- * 5. The time of each step is printed.
+ * deleted. TRIMAST_NODE_GROUP_PODS sets the number of pods. The default of 8 pods needs two machines, and 200 pods need
+ * five. The time of each step is printed.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -70,7 +70,7 @@ function watchBudget(name: string): { readonly seen: [healthy: number, needed: n
   return { seen, end: () => void child.kill() };
 }
 
-/** Lists the resources that the group's machines have left on this host. */
+/** Lists what the group's machines have left on this host, such as processes, mounts and network links. */
 async function leftovers(): Promise<string[]> {
   const isOurs = (text: string) => text.includes(`${machines.id}-${cloud.group}-`);
   const processes = readdirSync('/proc').filter((pid) => {

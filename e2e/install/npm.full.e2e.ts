@@ -50,7 +50,7 @@ test.each(Object.keys(sources))(
       const page = await (await browser.newContext()).newPage();
       await page.goto(await trimast('ui', '--no-open'));
       await page.getByRole('heading', { name: heading, exact: true }).waitFor();
-      // This page is loaded on demand, and includes the YAML library.
+      // Opens the YAML tab, because its code is loaded on demand and includes the YAML library.
       await page.goto(new URL('object/namespaces/default?tab=yaml', page.url()).href);
       await expect.poll(() => page.getByRole('textbox', { name: 'YAML' }).inputValue()).toContain('name: default');
       await page.context().close();
@@ -60,7 +60,7 @@ test.each(Object.keys(sources))(
       await showsHeading('Masters');
       expect(existsSync(join(installed, 'src/apiserver/dashboard/pages.json'))).toBe(false);
 
-      // An update of the installation replaces the cached build.
+      // Edits the installed source, as an update would. The next start must replace the cached build.
       const overview = join(installed, 'web/pages/overview.tsx');
       writeFileSync(overview, readFileSync(overview, 'utf8').replace('<h2>Masters</h2>', '<h2>Updated</h2>'));
       await trimast('down');

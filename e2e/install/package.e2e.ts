@@ -26,7 +26,7 @@ spec:
 beforeAll(async () => {
   const root = join(work, 'debian');
   mkdirSync(root);
-  // The package's dependencies, and the packages that any Debian machine has.
+  // Installs the package's dependencies, and base packages such as apt and systemd.
   await makeHostRoot(root, [
     'libatomic1',
     'libstdc++6',

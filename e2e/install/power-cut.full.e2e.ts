@@ -50,7 +50,10 @@ async function cut(...chosen: Machine[]): Promise<void> {
   await Promise.all(chosen.map(boot));
 }
 
-/** Cuts the power as soon as the shell condition holds, which must be before the command has succeeded. */
+/**
+ * Runs trimast with `args`, and cuts the power as soon as the shell condition holds. The condition must hold before the
+ * command ends.
+ */
 async function cutWhen(machine: Machine, condition: string, args: readonly string[]): Promise<void> {
   const script = `"$@" & until ${condition}; do kill -0 $! || exit; sleep 0.05; done; kill -STOP $!; echo cut >&3; wait`;
   const [program, ...rest] = machine.entering(['sh', '-c', script, 'sh', ...trimastCommand, ...args]);
@@ -127,8 +130,8 @@ test('pods start and stop after a power cut that follows a pod start, and after 
 }, 600_000);
 
 /**
- * Shell conditions for the successive on-disk states that `init` and `join` go through. The power is cut once in each
- * state.
+ * Shell conditions for some of the on-disk states that `init` and `join` go through. The tests cut the power when each
+ * one is met.
  */
 const masterSteps = [
   '[ -e /etc/trimast/pki/ca.key ]',

@@ -20,7 +20,7 @@ let machines: MachineSet;
 const run = (machine: string, ...args: string[]) => machines.get(machine).must(...trimastCommand, ...args);
 const attempt = (machine: string, ...args: string[]) => machines.get(machine).run(...trimastCommand, ...args);
 
-/** Whether curl accepts the certificate at `address` for `name`. */
+/** Whether curl gets a response from the API at `address`, with a certificate that is valid for `name`. */
 async function serves(name: string, address: string): Promise<boolean> {
   const ca = join(folder, 'ca.crt');
   const args = ['-sm', '20', '--noproxy', '*', '--cacert', ca, '--connect-to', `::${address}:`];

@@ -12,7 +12,7 @@ import { copyPackages } from '../support/packages.ts';
 
 const work = mkdtempSync(join(tmpdir(), 'trimast-upgrade-machines-'));
 const out = join(work, 'out');
-/** The packages that Trimast's package depends on or recommends. */
+/** The Debian packages that Trimast needs on these machines. */
 const packages = [
   ...['containerd', 'runc', 'containernetworking-plugins', 'nftables', 'iproute2', 'mount', 'conntrack', 'catatonit'],
   ...['busybox-static', 'libatomic1', 'libstdc++6', 'e2fsprogs', 'restic'],

@@ -1,5 +1,5 @@
 /**
- * Upgrades a cluster of the last release, which serves Kubernetes 1.35, one master at a time. The cluster has objects
+ * Upgrades a cluster of an earlier release, which serves Kubernetes 1.35, one master at a time. The cluster has objects
  * of most kinds.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -82,7 +82,10 @@ describe.skipIf(!hasRelease(released))(`an upgrade from ${released}`, () => {
     }
   }
 
-  /** Changes each workload's spec but not its pod template, and waits until its controller has acted on the change. */
+  /**
+   * Sets `revisionHistoryLimit` on the test's Deployments, StatefulSets and DaemonSets, and waits until their
+   * controllers have acted on the change. The pod templates stay the same.
+   */
   async function touchWorkloads(revisionHistoryLimit: number): Promise<void> {
     const client = clientOf(masters[0]!);
     for (const kind of ['deployments', 'statefulsets', 'daemonsets'].map((name) => of('apps', name))) {
@@ -189,7 +192,10 @@ function nameOf({ kind, metadata }: KubernetesObject): string {
   return `${kind}/${metadata?.namespace ?? ''}/${metadata?.name}`;
 }
 
-/** Returns the user-written content, without the field that the test changes. */
+/**
+ * Returns the object without its status, its metadata other than labels, and `revisionHistoryLimit`, which the test
+ * changes.
+ */
 function contentOf({ status: _, metadata, spec, ...rest }: KubernetesObject): object {
   const { revisionHistoryLimit: __, ...kept } = (spec ?? {}) as Record<string, unknown>;
   return { ...rest, ...(spec ? { spec: kept } : {}), metadata: metadata?.labels ? { labels: metadata.labels } : {} };

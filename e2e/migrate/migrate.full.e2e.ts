@@ -87,7 +87,10 @@ async function stopSource(): Promise<void> {
   await waitFor('the writers to end', async () => (await items(source, 'pods -l app')).length === 0, 120_000);
 }
 
-/** Returns the source's objects without their status, which the source's own controllers write. */
+/**
+ * Returns the source's objects of the kinds that the test compares, without the status and resourceVersion, which the
+ * source's own controllers change.
+ */
 async function readSource(): Promise<unknown> {
   const kinds = 'all,pvc,pv,sc,crd,secrets,configmaps,sa,widgets,gadgets,controllerrevisions';
   return (await items(source, kinds)).map(({ status, metadata, ...rest }) => ({
@@ -126,7 +129,8 @@ beforeAll(async () => {
   const node = (await items(source, 'nodes'))[0]!.metadata!.name!;
   await source.kubectl('create namespace shop');
   await source.kubectl('apply -f -', localPathVolumes(node, folder));
-  // k3s installs this Helm release itself, so its CRDs are not copied.
+  // These annotations mark a CRD as part of a Helm release that k3s installs itself. The migration does not copy such
+  // CRDs.
   const ofK3s = { 'meta.helm.sh/release-name': 'traefik-crd', 'meta.helm.sh/release-namespace': 'kube-system' };
   await source.kubectl('apply -f -', list(definition('widgets', 'Widget'), definition('gadgets', 'Gadget', ofK3s)));
   await source.kubectl('wait --for=condition=Established crd/widgets.example.test crd/gadgets.example.test');

@@ -1,6 +1,6 @@
 /**
- * Tests that exactly one node, the holder, answers for a load balancer address, whichever members that node is cut off
- * from. Needs root, because nodes are network namespaces.
+ * Tests that a load balancer address moves to one other node when the node that answers for it, the holder, is cut off
+ * from other members. Needs root, because nodes are network namespaces.
  *
  * TRIMAST_ADDRESS_FAULTS=200 injects 200 faults in sequence and enforces the limits: two nodes may answer at the same
  * time for at most one second, and the address may go unanswered for at most two seconds.
@@ -16,7 +16,7 @@ import { cutFrom, cutLink, join as joinAgain, macOf, type Place } from '../suppo
 
 const longRun = Number(process.env.TRIMAST_ADDRESS_FAULTS ?? 0);
 const bar = { bothMs: 1_000, noneMs: 2_000 };
-/** The handover is complete once no other node has answered for this long. */
+/** A node counts as the only holder once no other node has answered for this long. */
 const quietMs = 1_500;
 
 const cluster = new Cluster();
@@ -85,7 +85,10 @@ function holderNow(withinMs = 500): Place | undefined {
     : undefined;
 }
 
-/** Injects the fault, and returns the longest periods in which two nodes answered and in which none did. */
+/**
+ * Injects the fault, and heals it `cutMs` after another node has taken over. Returns the longest periods in which two
+ * nodes answered and in which none did.
+ */
 async function suffer(fault: Fault, cutMs: number) {
   const holder = await waitFor('one holder', async () => holderNow(quietMs), 60_000);
   const startedMs = Date.now();

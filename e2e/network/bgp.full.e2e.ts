@@ -26,7 +26,7 @@ let router = '';
 const own = { ipv4: '', ipv6: '' };
 let daemon: ReturnType<typeof spawn> | undefined;
 
-/** The configuration from docs/use/services.md. */
+/** The configuration from docs/use/services.md, extended to IPv6. */
 const birdConfig = (address: string, nodes: string) => `
 router id ${address};
 protocol device {}

@@ -42,7 +42,7 @@ metadata: { name: web }
 spec: { type: LoadBalancer, ipFamilyPolicy: PreferDualStack, selector: { app: web }, ports: [{ port: 80, targetPort: 8080 }] }
 `;
 
-/** A minimal gRPC health service. Its message consists of the compression flag, the length and `status: SERVING`. */
+/** A minimal gRPC health server. Its response consists of the compression flag, the length and `status: SERVING`. */
 const health = `
 require('http2').createServer().on('stream', (stream) => {
   stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });

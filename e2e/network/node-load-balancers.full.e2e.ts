@@ -35,7 +35,7 @@ function service(name: string, port: number, more: object = {}): object {
   return { apiVersion: 'v1', kind: 'Service', metadata: { name }, spec };
 }
 
-/** Returns a pod that responds with its node's name and the client's address. */
+/** Returns a pod that responds with its node's name and the client's address, at /cgi-bin/who. */
 function pod(nodeName: Name, hostPort?: number): object {
   const script = `mkdir -p /w/cgi-bin && printf '#!/bin/sh\\necho; echo pod@${nodeName} $REMOTE_ADDR' >/w/cgi-bin/who`;
   const container = {
@@ -48,7 +48,10 @@ function pod(nodeName: Name, hostPort?: number): object {
   return { apiVersion: 'v1', kind: 'Pod', metadata, spec: { nodeName, containers: [container] } };
 }
 
-/** Sends a request from outside the cluster. Returns an empty string if there is no response. */
+/**
+ * Sends a request from outside the cluster, and returns the body. Returns an empty string if there is no response or
+ * its status is an error.
+ */
 async function ask(address: string, port: number, path = '/cgi-bin/who'): Promise<string> {
   const url = `http://${address}:${port}${path}`;
   return (await machines.client('curl', '-sf', '--noproxy', '*', '-m', '1', url)).stdout.trim();

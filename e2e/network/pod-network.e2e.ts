@@ -12,7 +12,7 @@ import { Cluster, waitFor } from '../support/cluster.ts';
 const run = promisify(execFile);
 const cluster = new Cluster();
 
-/** The test pods. Each has a named port, `http`, whose number differs between pods. */
+/** The test pods. Each has a named port, `http`, whose number differs between the web pods and the client pods. */
 const people = [
   { namespace: 'red', name: 'web', node: 'worker-1', http: 8080, role: 'web' },
   { namespace: 'red', name: 'client', node: 'worker-2', http: 8081, role: 'client' },
@@ -127,7 +127,7 @@ const nameOf = ({ namespace, name }: Person) => `${namespace}/${name}`;
 const inPod = ({ namespace, name }: Person, script: string) =>
   cluster.tryKubectl(['exec', '-n', namespace, name, '--', 'sh', '-c', script]);
 
-/** Returns a shell command that fails if no response arrives. */
+/** Returns a shell command that fails unless it gets an HTTP 200 response. */
 const request = (address: string, port: number) =>
   `printf 'GET /name HTTP/1.0\\r\\n\\r\\n' | nc -w 2 ${address} ${port} 2>/dev/null | grep -q 200`;
 
@@ -141,7 +141,9 @@ type Cell = (typeof cells)[number];
 const cellText = ({ from, to, port, protocol }: Cell, answers: boolean) =>
   `${nameOf(from)} > ${nameOf(to)} ${protocol} ${port} ${answers ? 'yes' : 'no'}`;
 
-/** Probes every port of every pod from every pod. Returns one line per cell of the matrix. */
+/**
+ * Probes the test ports of every pod from every pod, over TCP, UDP and SCTP. Returns one line per cell of the matrix.
+ */
 async function probeAll(): Promise<string[]> {
   const lines = await Promise.all(
     people.map(async (from) => {

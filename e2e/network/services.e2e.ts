@@ -200,7 +200,7 @@ test('connections to a Service without endpoints, or to an unknown port, are ref
 test('an in-cluster client reaches the API through the Service "kubernetes", verifies its certificate and authenticates with its token', async () => {
   const folder = join(cluster.dir, 'client');
   mkdirSync(folder);
-  // Some builds of kubectl need the dynamic loader.
+  // The pod mounts these host directories, because some builds of kubectl are dynamically linked.
   const libraries = ['lib', 'lib64'];
   copyFileSync([...(await findKubectls()).values()].at(-1)!, join(folder, 'kubectl'));
   await cluster.kubectl('create clusterrolebinding viewer --clusterrole=view --serviceaccount=default:default');

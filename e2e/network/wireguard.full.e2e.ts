@@ -56,7 +56,10 @@ const items = [
   service('host-web', 8090),
 ];
 
-/** The network namespace file of `client`, of each worker, and of this host. */
+/**
+ * Maps each place to its network namespace file. The places are the `client` pod, the workers, and this host as
+ * `outside`.
+ */
 const namespaces: Record<string, string> = { outside: `/proc/${process.pid}/ns/net` };
 const inside = async (place: string, ...command: string[]) =>
   (await run('nsenter', [`--net=${namespaces[place]}`, ...command], { maxBuffer: 2 * bigBytes })).stdout;
@@ -113,7 +116,10 @@ async function plantedTexts(worker: string, work: () => Promise<unknown>): Promi
   return [...new Set(captured.match(/planted-[a-z0-9-]+/g))].sort();
 }
 
-/** Sends a request on every path from worker-1 to a pod on worker-2, and returns the marker strings that it sent. */
+/**
+ * Sends requests from worker-1 and its client pod to pods on worker-2, directly and through Services, host ports and
+ * node ports. Returns the marker strings of the requests and of the reply.
+ */
 async function useEveryPath(): Promise<string[]> {
   const [web, first, second] = await Promise.all([podIps('web'), addressesOf('worker-1'), addressesOf('worker-2')]);
   const pods = (await cluster.json<Service>('get service web')).spec!;

@@ -81,7 +81,7 @@ const runs = (items: readonly Pod[]) =>
 const member = async (name: string) => (await cluster.status()).members.find((one) => one.name === name)!;
 const lines = (command: string, args: string[]) => execFileSync(command, args, { encoding: 'utf8' }).split('\n');
 
-/** Counts the resources that the node holds for pods. */
+/** Counts the worker's containerd shims, and its pod mounts, directories, cgroups and IP addresses. */
 function held() {
   const own = `${cluster.dir}/`;
   const cgroups = pathsBelow(join('/sys/fs/cgroup/cpu', cgroupName));
@@ -99,10 +99,12 @@ function held() {
 
 let cgroupName = '';
 let made = 0;
-/** Maps each pod's name to the first container seen for it. */
+/** Maps the name of each pod that `churn` creates to the ID of the first container seen for it. */
 const seen = new Map<string, string>();
 
-/** Creates and deletes pods until the signal is aborted. */
+/**
+ * Creates and deletes pods until the signal is aborted, and checks that their containers are not restarted or replaced.
+ */
 async function churn(signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     const name = `churn-${made++}`;

@@ -112,7 +112,7 @@ test('a mounted Secret is not on disk in plain text, other users cannot list the
   await ready('reader');
   expect(await cluster.kubectl('exec reader -- cat /s/password /password')).toBe(text + text);
 
-  // Searches only disks. The same directory also contains tmpfs mounts and single files mounted from them.
+  // Skips tmpfs, because the cluster's directory also contains tmpfs mounts and single files mounted from them.
   const onDisk = ['-xdev', '-type', 'f', '!', '-fstype', 'tmpfs'];
   const found = (pattern: string) =>
     spawnSync('find', [cluster.dir, ...onDisk, '-exec', 'grep', '-laF', pattern, '{}', '+'], { encoding: 'utf8' })

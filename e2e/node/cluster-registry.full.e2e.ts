@@ -47,7 +47,7 @@ async function hasEnded(name: string): Promise<void> {
 
 const registryOf = (worker: string, part: string) => join(cluster.dir, 'data', worker, 'registry', part);
 
-/** Lists all blobs on this node's disks. */
+/** Lists the files of the registry blobs that this worker stores. */
 function blobsOf(worker: string): string[] {
   return pathsBelow(registryOf(worker, 'blobs')).filter((name) => /[0-9a-f]{64}$/.test(name));
 }

@@ -27,7 +27,7 @@ export function claim(name: string): object {
   };
 }
 
-/** `mounts` maps container paths to host paths. */
+/** Returns a DaemonSet that mounts the host's /var/run/cdi, and `mounts`, which maps container paths to host paths. */
 function daemonSet(name: string, container: object, mounts: Record<string, string>): object {
   const paths = Object.entries({ ...mounts, '/var/run/cdi': '/var/run/cdi' });
   const volumeMounts = paths.map(([mountPath], index) => ({ name: `v${index}`, mountPath }));
@@ -46,7 +46,7 @@ function daemonSet(name: string, container: object, mounts: Record<string, strin
 const kubeletPaths = (...names: string[]) =>
   Object.fromEntries(names.map((name) => [`/var/lib/kubelet/${name}`, `/var/lib/kubelet/${name}`]));
 
-/** The plugin's devices are the host files /tmp/Dev-1 and /tmp/Dev-2. */
+/** Returns the DaemonSet of the sample device plugin. Its devices are the host files /tmp/Dev-1 and /tmp/Dev-2. */
 export function samplePlugin(): object {
   const env = [
     { name: 'PLUGIN_SOCK_DIR', value: '/var/lib/kubelet/device-plugins' },

@@ -1,4 +1,4 @@
-/** Runs abusive pods together on one worker. The node must stay healthy, and each pod must report its problem. */
+/** Runs abusive pods together on one worker. Each must be contained or refused, and the node must stay healthy. */
 
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -87,7 +87,7 @@ beforeAll(async () => {
   await cluster.up('--masters', '1', '--workers', '1', '--agent-config', join(folder, 'agent.json'));
   await loadImage('unknown', 'stranger');
   await loadImage('number', '12345');
-  // Uses `create`, because the pods are too large for the annotation that `apply` would add.
+  // Uses `create`, because the pod `crowded` is too large for the annotation that `apply` would add.
   await cluster.kubectl('create -f -', JSON.stringify({ apiVersion: 'v1', kind: 'List', items: hostile }));
 });
 

@@ -24,7 +24,7 @@ import { makeArchive } from '../support/program-image.ts';
 const cluster = new Cluster();
 const folder = mkdtempSync(join(tmpdir(), 'trimast-images-'));
 let registry: ChildProcess | undefined;
-/** The registry's request log, one line per request. */
+/** The registry's standard output, which has a line for each request. */
 let log = '';
 let repository: string;
 

@@ -81,7 +81,7 @@ test('Events, the audit log, node files and received records are delivered', asy
   const sources = ['node', 'audit', 'events', 'received'];
   const output = { type: 'forward', servers: [server] };
   await cluster.kubectl('apply -f -', pipeline({ sources, nodeFiles: [nodeFile], output }));
-  // Each source starts only when its component learns of the pipeline.
+  // Waits, because a source is collected only once the master or agent that reads it has seen the pipeline.
   await came('an audit event', ({ source }) => source.kind === 'audit');
   await waitFor(
     'a line of the file',

@@ -1,4 +1,7 @@
-/** Tests a node with taints, labels, the static CPU policy and a soft eviction threshold. Needs two CPUs. */
+/**
+ * Tests node settings such as taints, labels, the static CPU policy and a soft eviction threshold, as well as container
+ * restart rules and pod-level resize. Needs two CPUs.
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';

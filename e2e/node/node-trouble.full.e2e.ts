@@ -1,6 +1,7 @@
 /**
- * Tests how a node handles exhausted memory, PIDs or disk space, deleted directories, and a hung containerd. The
- * worker's data is on its own small file system, and the node is configured to keep most memory and PIDs free.
+ * Tests how a node handles exhausted memory, PIDs or disk space, deleted directories, a read-only disk and a hung
+ * containerd. The worker's data is on its own small file system, and the node is configured to keep most memory and
+ * PIDs free.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +14,7 @@ const cluster = new Cluster();
 const data = join(cluster.dir, 'data/worker-1');
 const limitMs = 120_000;
 const gibibyte = 2 ** 30;
-/** The additional memory use and number of processes that put the node under pressure. */
+/** How much more memory, and how many more processes, can be used before the node comes under pressure. */
 const spare = { memoryBytes: 3 * gibibyte, processes: 2_500 };
 const proc = (name: string) => readFileSync(join('/proc', name), 'utf8');
 const availableMemoryBytes = () => Number(/^MemAvailable:\s+(\d+)/m.exec(proc('meminfo'))![1]) * 1024;
@@ -182,7 +183,7 @@ describe('a node under resource pressure or with faults', () => {
   });
 
   test('on a read-only disk, running pods continue, and a new pod waits and reports the reason', async () => {
-    // Uses a second mount on top, because the first one has open log files and cannot become read-only.
+    // Makes a bind mount read-only, because the mount below it has log files open for writing and cannot be remounted.
     execFileSync('mount', ['--bind', data, data]);
     try {
       execFileSync('mount', ['-o', 'remount,bind,ro', data]);

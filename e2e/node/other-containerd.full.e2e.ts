@@ -10,7 +10,7 @@ import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import { Cluster } from '../support/cluster.ts';
 
 const folder = process.env.TRIMAST_CONTAINERD;
-/** The NRI socket of the machine's own containerd, if it has one. */
+/** The default path of containerd's NRI socket. It may already exist, if the machine's own containerd uses NRI. */
 const nriSocket = '/run/nri/nri.sock';
 const hadNriSocket = existsSync(nriSocket);
 const cluster = new Cluster();

@@ -13,7 +13,7 @@ import { Cluster, waitFor } from '../support/cluster.ts';
 const cluster = new Cluster();
 const signerName = 'example.com/pods';
 const ca = await createCa('pods');
-/** `notBefore` must be within five minutes of the master's time. */
+/** How far the signer backdates certificates. `notBefore` must be within five minutes of the master's time. */
 const backdateMs = 280_000;
 
 const apply = (object: object) => cluster.kubectl('apply -f -', JSON.stringify(object));

@@ -48,7 +48,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Creates an image archive that shares no layer with any other, and returns its skopeo reference. */
+/** Creates an image archive whose layer is unique to `name`, and returns its skopeo reference. */
 function archiveOf(name: string): string {
   const own = join(folder, name);
   mkdirSync(own);

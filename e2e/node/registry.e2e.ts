@@ -41,7 +41,7 @@ const isRefused = (name: string) =>
     ),
   );
 
-/** Starts a plain HTTP registry, which containerd refuses unless its host configuration allows it. */
+/** Starts a plain HTTP registry, and writes the host configuration without which containerd would refuse it. */
 async function startRegistry(at: string, more = ''): Promise<void> {
   const file = join(folder, `${at}.yml`);
   const storage = `storage: { filesystem: { rootdirectory: '${join(folder, at)}' } }`;

@@ -1,5 +1,6 @@
 /**
- * Kills agents and partitions workers. Pods must be adopted or replaced elsewhere, and surplus pods must be stopped.
+ * Kills and pauses agents, and partitions a worker. Pods must be adopted or replaced elsewhere, and surplus pods must
+ * be stopped.
  */
 import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';

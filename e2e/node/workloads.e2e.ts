@@ -1,4 +1,7 @@
-/** DaemonSets, StatefulSets and Jobs run their pods, and stock kubectl rolls them out and back. */
+/**
+ * Tests that DaemonSets, StatefulSets and Jobs run their pods, and that stock kubectl rolls DaemonSets and StatefulSets
+ * out and back.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from '../support/cluster.ts';
 import { workload } from './workload.ts';

@@ -37,7 +37,7 @@ runtime_type = "io.containerd.runc.v2"
 `;
 }
 
-/** `range` is the pod CIDR that kube-controller-manager assigned to the node. */
+/** Returns a node's CNI configuration. `range` is the pod CIDR that kube-controller-manager assigned to the node. */
 export function cniConfig(range: string, dir: string): string {
   const ipam = {
     type: 'host-local',

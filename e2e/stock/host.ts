@@ -1,6 +1,6 @@
 /**
- * Creates a node on this machine, with a network namespace on the cluster's bridge and its own cgroups. Removes it
- * together with anything that its pods left behind.
+ * Creates and removes the host of a stock node on this machine: a network namespace on the cluster's bridge, and its
+ * own cgroups. Removal also cleans up the processes, mounts and network namespaces of its pods.
  */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from 'node:fs';

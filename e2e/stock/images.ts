@@ -7,8 +7,8 @@ import { promisify } from 'node:util';
 const run = promisify(execFile);
 
 /**
- * Imports all archives in `folder`. Does nothing if containerd already has at least as many images as there are
- * archives.
+ * Imports the .tar files in `folder`. Does nothing if containerd already has at least as many images as there are such
+ * files.
  */
 export async function importImages(socket: string, folder: string): Promise<void> {
   const ctr = (...args: string[]) => run('ctr', ['--address', socket, '--namespace', 'k8s.io', ...args]);

@@ -1,5 +1,5 @@
 /**
- * Usage:
+ * Starts a local cluster with stock Kubernetes components, or stops it and deletes its data.
  *
  *   node e2e/stock/main.ts up DIR --bin FOLDER [--images FOLDER] [--nodes 2] [--masters 1]
  *   node e2e/stock/main.ts down DIR

@@ -16,8 +16,8 @@ function binding(name: string, role: string, group: string) {
 }
 
 /**
- * Returns a bootstrap token with which nodes request certificates, and the bindings that let kube-controller-manager
- * approve them.
+ * Returns the Secret of a bootstrap token, and the bindings that let nodes request client certificates and have
+ * kube-controller-manager approve them.
  */
 export function joinObjects(id: string, secret: string): object[] {
   const requests = 'system:certificates.k8s.io:certificatesigningrequests';

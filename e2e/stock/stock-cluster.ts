@@ -23,13 +23,16 @@ import { dnsObjects, joinObjects } from './objects.ts';
 import { Programs } from './programs.ts';
 
 const startMs = 180_000;
-/** Node addresses lie above Trimast's own hosts and below the addresses that it assigns to Services. */
+/**
+ * The last octet of a node's address is this number plus the node's index. That is above Trimast's own hosts and below
+ * the addresses that it assigns to Services.
+ */
 const firstAddress = 150;
 
 export interface StockOptions {
   /** The directory with kubelet, kube-proxy, kube-controller-manager and kube-scheduler. */
   readonly bin: string;
-  /** A directory of image archives. If absent, missing images are pulled. */
+  /** A directory of image archives to import into each node. Any other image is pulled from its registry. */
   readonly images?: string | undefined;
   readonly nodes: number;
   /** The number of masters for `trimast up`, if the cluster does not exist yet. */
@@ -72,7 +75,10 @@ export class StockCluster {
     await cluster.kubectl('-n kube-system rollout status deployment/coredns --timeout=180s');
   }
 
-  /** Stops the stock components and removes their nodes. `trimast down` stops the masters. */
+  /**
+   * Stops the stock components, and removes the nodes' network namespaces, cgroups and files. The masters keep running
+   * until `trimast down`.
+   */
   async down(): Promise<void> {
     const names = this.#programs.names();
     const stop = (prefix: string) =>
@@ -106,7 +112,10 @@ export class StockCluster {
     return { name: `stock-${index}`, dir, socket: join(dir, 'containerd.sock'), cgroup, host };
   }
 
-  /** Returns the bootstrap token. It is kept in a file, so that its secret is never printed. */
+  /**
+   * Returns the bootstrap token, and creates it on first use. It is kept in a file, so that a later `up` uses the same
+   * token.
+   */
   async #token(): Promise<string> {
     const file = join(this.#dir, 'token');
     if (!existsSync(file)) {

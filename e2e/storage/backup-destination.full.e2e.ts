@@ -56,8 +56,8 @@ const writeKeys = (machine: string, id: string) =>
 const volumeKeyId = async () => /AWS_ACCESS_KEY_ID='(.*)'/.exec(await production.must('volume backup env'))?.[1];
 
 /**
- * A script that runs `init --from-backup` and kills it once the state is restored, which is when the key `found`
- * disappears from `master.json`.
+ * A script that runs its arguments, an `init --from-backup` command, and kills that command once the state is restored.
+ * It detects this by the removal of the field `found` from `master.json`.
  */
 const killOnceRestored = `"$@" >/dev/null 2>&1 &
 until grep -qs clusterId /etc/trimast/master.json && ! grep -q '"found"' /etc/trimast/master.json; do

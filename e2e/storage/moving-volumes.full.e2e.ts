@@ -22,7 +22,7 @@ const workers = ['worker-1', 'worker-2'];
 const driverName = 'disks.example.com';
 const root = join(cluster.dir, 'storage');
 const drivers: FakeDriver[] = [];
-/** Records violations: a node got the volume while another node still had it. */
+/** A message for each time that a node was seen with the volume while another node still had it. */
 const conflicts: string[] = [];
 
 const data = '/data/db';
@@ -288,7 +288,10 @@ async function expectExplanation(lost: string, volume: string): Promise<void> {
     await waitFor(`describe ${about}`, async () => sentence.test(await cluster.kubectl(`describe ${about}`)), 60_000);
 }
 
-/** Finds overlapping attachments in the driver's call log. */
+/**
+ * Returns a message for each call in the driver's log that attached the volume while another node still had it
+ * attached.
+ */
 function attachedTwice(): string[] {
   const faults: string[] = [];
   let holder: string | undefined;

@@ -131,7 +131,7 @@ test('after a restore, volumes newer than the backup can be adopted or deleted, 
   await kubectl('delete pod/newer pod/older --timeout=120s');
 }, 400_000);
 
-/** Starts a registry in which every image has one layer that is larger than the disk. */
+/** Starts a registry in which every image has one layer of 200 MiB, more than the disk has free. */
 async function serveHugeImage(): Promise<{ image: string; close(): void }> {
   const digestOf = (data: Buffer) => `sha256:${createHash('sha256').update(data).digest('hex')}`;
   const layer = createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16)).update(Buffer.alloc(200 * mib));

@@ -1,4 +1,4 @@
-/** Kills the leader or the agents at each step of a backup, a restore and a move. */
+/** Kills the leader or the agents at various steps of a backup, a restore and a move. */
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -11,7 +11,7 @@ import { VolumeApp } from '../support/volume-app.ts';
 
 const cluster = new Cluster();
 const place = join(cluster.dir, 'place');
-/** Each hook blocks for as long as its file `/tmp/hold-STEP` exists. */
+/** Returns a hook script that creates `/tmp/in-STEP`, waits while `/tmp/hold-STEP` exists, and then runs `work`. */
 const hook = (step: string, work: string) =>
   `touch /tmp/in-${step}; while [ -e /tmp/hold-${step} ]; do sleep 0.2; done; ${work}`;
 const env = {
@@ -23,7 +23,10 @@ const checksum = (of: VolumeApp) => of.sh('sha256sum </data/file');
 let original: string;
 let client: HttpClient;
 
-/** This directory comes first in the agents' PATH. Its `fsfreeze` blocks a snapshot while the volume is frozen. */
+/**
+ * This directory comes first in the agents' PATH. Its `fsfreeze` runs the real tool, and then hangs if the file `hold`
+ * exists, which leaves the volume frozen.
+ */
 const shims = join(cluster.dir, 'shims');
 const holdingFreeze = `#!/bin/sh
 /sbin/fsfreeze "$@" || exit

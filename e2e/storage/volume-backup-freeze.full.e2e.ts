@@ -29,7 +29,8 @@ const stoppingFreeze = `#!/bin/sh
 if [ -e ${hold} ]; then kill -STOP "$(cat ${hold})"; rm ${hold}; fi
 `;
 /**
- * Writes a counter at eight offsets in turn, each with fsync. In a consistent copy, the counters differ by at most 1.
+ * A script that writes a counter at eight offsets in turn, each with fsync. In a consistent copy, the counters differ
+ * by at most 1.
  */
 const counting = `i=0; while :; do i=$((i+1)); for at in 0 1 2 3 4 5 6 7; do
   printf '%09d\\n' $i | dd of=/data/counters bs=1M seek=$((at * 4)) conv=notrunc,fsync; sleep 0.05; done; done`;

@@ -33,13 +33,19 @@ const recipe = {
   load: /^kubectl exec db-0 -- (pg_restore .*)$/m.exec(manual)![1]!.split(' '),
 };
 
-/** Creates the empty database, as the official image does for `POSTGRES_DB`. */
+/**
+ * A script that starts PostgreSQL. On first use it creates the empty database, as the official image does for
+ * `POSTGRES_DB`.
+ */
 const start = `if [ ! -d "$PGDATA" ]; then
   initdb -U postgres -A trust --no-locale -E UTF8 --no-sync || exit 1
   echo 'create database shop' | postgres --single postgres || exit 1
 fi
 exec postgres -c unix_socket_directories=/tmp -c max_wal_size=${Math.round(volumeMib / 8)}MB`;
-/** Moves money between two accounts and logs the transfer. The balances of a consistent database sum to 0. */
+/**
+ * Returns a transaction that moves money between two accounts and logs the transfer. The balances of a consistent
+ * database sum to 0.
+ */
 const transfer = (n: number) =>
   `begin; update accounts set balance = balance + 7 where id = ${(n * 7919) % rows};
    update accounts set balance = balance - 7 where id = ${(n * 104_729) % rows};
@@ -77,7 +83,10 @@ describe.skipIf(!postgres)(`PostgreSQL on ${volumeMib} MiB of a disk of ${diskMi
     await waitFor(`database ${name}`, () => sql(name, 'select 1'), 400_000);
   }
 
-  /** Commits one transfer after another, through the server's socket. */
+  /**
+   * Starts a background load that commits one transfer after another through the server's socket. Resolves after the
+   * first few commits.
+   */
   async function startLoad(): Promise<void> {
     const uid = await cluster.kubectl('get pod db -o jsonpath={.metadata.uid}');
     let pid: number | undefined;

@@ -21,8 +21,8 @@ let machines: MachineSet;
 let machine: Machine;
 
 /**
- * These shims come first in the agent's PATH. Each runs the real tool, and then hangs if the test has created the file
- * `hold-STEP`.
+ * Returns a shell line that hangs if the test has created the file `hold-STEP`. The shims below come first in the
+ * agent's PATH, and run this line after the real tool.
  */
 const hang = (step: string) => `if rm ${notes}/hold-${step} 2>/dev/null; then touch ${notes}/held; exec sleep 3600; fi`;
 const shims = {
@@ -34,8 +34,8 @@ const shims = {
 const note = (name: string, command: string) => `${command} >/host/${name}.new; mv /host/${name}.new /host/${name}`;
 const describeData = `{ sha256sum </data/file; tr -d '\\0' </data/counters; }`;
 /**
- * Records the existing data, and then writes a counter at eight offsets in turn, each with fsync. In a consistent copy,
- * the counters differ by at most 1.
+ * A script that creates the test data, or records the data that it finds after a restart. It then writes a counter at
+ * eight offsets in turn, each with fsync. In a consistent copy, the counters differ by at most 1.
  */
 const counting = `if [ -e /data/counters ]; then ${note('found', describeData)}; i=$(tail -n 1 /host/found)
 else dd if=/dev/urandom of=/data/file bs=1M count=16 conv=fsync; ${note('checksum', 'sha256sum </data/file')}; i=0; fi

@@ -30,7 +30,9 @@ const runOld = async (...args: string[]) => ((await old.run(cluster.dir, ...args
 const runNew = (...args: string[]) => cluster.must(...args);
 const status = async () => (await cluster.trimast('status')).stdout;
 
-/** Changes the data, backs it up, and waits for the maintenance that follows, in which backups expire. */
+/**
+ * Changes the data, backs it up, and waits for the repository maintenance that follows, which may expire older backups.
+ */
 async function backUp(run: typeof runNew): Promise<void> {
   await app.sh('head -c 1000000 /dev/urandom >/data/file; head -c 999 /dev/urandom >>/data/dir/log');
   const data = await app.sh(describeData);
@@ -75,7 +77,7 @@ async function expectRestored(run: typeof runNew, { data }: Taken, ...flags: str
   await copy.remove();
 }
 
-/** Starts a cluster of the released version with a retention of two backups, and takes two. */
+/** Registers hooks that start a cluster of the released version with a retention of two backups, and take two. */
 function useReleasedCluster(): void {
   beforeAll(async () => {
     [old, cluster, taken] = [new Release(released), new Cluster(), []];

@@ -17,7 +17,7 @@ const count = Number(process.env.TRIMAST_CLAIMS ?? 60);
 const masters = process.env.TRIMAST_MASTERS ?? '3';
 const seed = Number(process.env.TRIMAST_SEED ?? 1);
 const batch = 20;
-/** The number of batches that exist at a time. */
+/** A batch is deleted once this many later batches have been created. */
 const alive = 3;
 const limitMs = 900_000 + count * 6_000;
 const maxPauseMs = 4_000;
@@ -83,7 +83,10 @@ function claimWithUser(index: number): object[] {
 const entriesOf = (folder: string) => (existsSync(folder) ? readdirSync(folder) : []);
 const linesWith = (text: string, part: string) => text.split('\n').filter((line) => line.includes(part));
 
-/** Lists all traces of volumes, in the cluster and on this machine. */
+/**
+ * Lists what remains of the volumes in the cluster and on this machine, such as API objects, directories and loop
+ * devices.
+ */
 async function left() {
   const names = async (kind: string) => (await cluster.kubectl(`get ${kind} -o name`)).split('\n').filter(Boolean);
   const ofWorkers = (...path: string[]) =>

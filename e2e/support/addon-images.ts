@@ -1,6 +1,6 @@
 /**
- * Builds the add-ons' images for tests, which cannot reach a registry. Each function packages a build of the program
- * under the upstream image name, and returns the path of a cached archive for `trimast image load`.
+ * Builds images for the add-on and Gateway API tests, which cannot reach a registry. Each exported function packages
+ * programs under the given or upstream image name, and returns the path of a cached archive for `trimast image load`.
  */
 import { join, resolve } from 'node:path';
 import { buildCertManager, cached, certManagerSourceHash, gatewayApiProgram, installConda } from './addon-programs.ts';
@@ -9,7 +9,7 @@ import { must } from './machines/run.ts';
 
 const launcher = resolve(import.meta.dirname, '../../trimast');
 const busybox = '/bin/busybox';
-/** conda-forge's Traefik is position independent: it needs the loader, but no library. */
+/** The dynamic loader. conda-forge's Traefik is position independent, so it needs the loader, but no library. */
 const loader = process.arch === 'arm64' ? '/lib/ld-linux-aarch64.so.1' : '/lib64/ld-linux-x86-64.so.2';
 /** The image name that the manifests of the Gateway API conformance suite use. */
 const echoBasic = 'gcr.io/k8s-staging-gateway-api/echo-basic:v20260204-monthly-2026.01-60-g28382302';

@@ -1,4 +1,7 @@
-/** Other projects' programs for the add-on tests, from conda-forge or built from Go modules. All results are cached. */
+/**
+ * Provides other projects' programs for the add-on tests, from conda-forge or built from Go modules, and a cache for
+ * the results.
+ */
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';

@@ -28,7 +28,7 @@ export async function keepPicture(page: Page, name: string): Promise<void> {
 
 /**
  * Checks the page's accessibility in light and dark mode, at both sizes, and saves a screenshot of each if
- * TRIMAST_SCREENSHOTS is set. Returns one line per violation.
+ * TRIMAST_SCREENSHOTS is set. Returns one line per violated rule, mode and size.
  */
 export async function barriersEverywhere(page: Page, name: string): Promise<string[]> {
   const found: string[] = [];

@@ -1,4 +1,4 @@
-/** A test cluster that is operated as a user would: through `./trimast` and stock kubectl. */
+/** A local test cluster, operated mainly as a user would: through `./trimast` and stock kubectl. */
 import { execFile, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { hasFailed, noteFailure } from './failures.ts';
 
 const run = promisify(execFile);
 const launcher = resolve(import.meta.dirname, '../../trimast');
-/** The kubectl minor versions to compare, where the machine has them. */
+/** The minor versions that `findKubectls` looks for under the name `kubectl.1.NN`. */
 const comparedMinors = [27, 30, 33, 35];
 const maxOutputBytes = 64 * 1024 * 1024;
 
@@ -38,7 +38,7 @@ export interface Output {
 
 export class Cluster {
   readonly dir: string;
-  /** The duration of the last `up`. */
+  /** The duration of the last successful `up`. */
   upMs = 0;
   upOutput = '';
   #kubectlBinary = 'kubectl';
@@ -68,7 +68,10 @@ export class Cluster {
     this.upMs = performance.now() - startedMs;
   }
 
-  /** Stops the cluster and removes its directory. After a test failure, the directory is kept for its logs. */
+  /**
+   * Stops the cluster and removes its directory. If a test or a `must` call has failed, the directory is kept for its
+   * logs.
+   */
   async destroy(): Promise<void> {
     if (hasFailed()) {
       console.error(`the cluster of the failed test is kept: logs are in ${join(this.dir, 'logs')}`);
@@ -144,8 +147,8 @@ async function execute(file: string, args: readonly string[], input?: string): P
 }
 
 /**
- * Calls `probe` until it returns a value other than undefined or false. After `timeoutMs`, throws with the probe's last
- * error as the cause.
+ * Calls `probe` until it returns a value other than undefined or false, and also retries if it throws. After
+ * `timeoutMs`, throws with the probe's last error, if any, as the cause.
  */
 export async function waitFor<T>(
   what: string,
@@ -192,7 +195,7 @@ export async function findKubectls(): Promise<Map<string, string>> {
   return found;
 }
 
-/** Returns only the newest kubectl by default, and every installed version in a full run. */
+/** Returns the newest kubectl that `findKubectls` finds, or all of them if TRIMAST_FULL=1. */
 export async function kubectlsUnderTest(): Promise<Map<string, string>> {
   const all = [...(await findKubectls())].sort(([a], [b]) => Number(a) - Number(b));
   return new Map(process.env.TRIMAST_FULL === '1' ? all : all.slice(-1));

@@ -20,7 +20,9 @@ export interface HttpCall extends Credential {
 }
 
 export interface GrpcResult {
-  /** Undefined if the server sent a message and the call is still open, or if it closed the connection. */
+  /**
+   * The gRPC status code. Undefined if response data arrived first, or if the call failed or closed without a status.
+   */
   readonly status: number | undefined;
   readonly message: string;
   readonly isClosed: boolean;
@@ -30,7 +32,10 @@ export interface GrpcResult {
 
 export const ownPage = { 'sec-fetch-site': 'same-origin', 'sec-fetch-dest': 'empty' };
 
-/** Returns the flags for `up` that make all masters audit every request to `audit.log` in `folder`. */
+/**
+ * Writes an audit policy to `folder`, and returns the `up` flags that make the masters log request metadata to
+ * `audit.log` there.
+ */
 export function auditFlags(folder: string): string[] {
   const policy = 'apiVersion: audit.k8s.io/v1\nkind: Policy\nomitStages: [RequestReceived]\nrules: [{level: Metadata}]';
   writeFileSync(join(folder, 'policy.yaml'), policy);

@@ -1,4 +1,7 @@
-/** Whether anything in this test file has failed. If so, the directories of its clusters are kept. */
+/**
+ * Whether a test, or a `Cluster.must` call, has failed in this test file. If so, the directories of its clusters are
+ * kept.
+ */
 let failed = false;
 
 export function noteFailure(): void {

@@ -86,7 +86,7 @@ function logLinesIn({ fromMs, toMs }: Gap, logsDir: string): Line[] {
   const lines: Line[] = [];
   for (const file of readdirSync(logsDir)) {
     for (const line of readFileSync(join(logsDir, file), 'utf8').split('\n')) {
-      // Skips containerd's lines, which are not in this JSON format.
+      // Skips lines that are not Trimast's JSON log records, such as containerd's.
       if (!line.startsWith('{"level":')) continue;
       const { level, time, component, msg, ...more } = JSON.parse(line) as Record<string, unknown>;
       const atMs = Number(time) - performance.timeOrigin;

@@ -8,7 +8,7 @@ import { connect } from 'node:net';
 
 export interface LoadReport {
   requests: number;
-  /** The number of responses, by response body. */
+  /** The number of successful responses, by response body. */
   answers: Record<string, number>;
   /** The error of each failed request. Under steady load, it is prefixed with the request's start time. */
   failures: string[];

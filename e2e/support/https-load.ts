@@ -18,7 +18,7 @@ export interface HttpsReport {
 const intervalMs = 40;
 const timeoutMs = 10_000;
 
-/** Runs `action` under load. */
+/** Runs `action` while a child process sends requests to `target`, and returns that process's report. */
 export async function underHttpsLoad(
   machines: MachineSet,
   target: { readonly address: string; readonly host: string },

@@ -19,7 +19,10 @@ export interface Image {
   readonly user?: string;
 }
 
-/** Uses the empty directory `scratch` for intermediate files. */
+/**
+ * Writes an archive of `images`, which all consist of `layer`. Uses the empty directory `scratch` for intermediate
+ * files.
+ */
 export async function writeImageArchive(
   archive: string,
   scratch: string,

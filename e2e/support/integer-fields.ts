@@ -1,5 +1,6 @@
 /**
- * Lists the integer fields of every workload kind from the schemas, and builds a valid object that sets a given field.
+ * Lists the integer fields of the kinds in `workloadKinds` from their schemas, and builds objects that set a given
+ * field together with the fields that it depends on.
  */
 import { builtInSchemas, type Schema, specialTypes } from '../../src/api/schema/schema.ts';
 import { apiVersionOf, type GroupVersionResource, type KubernetesObject, resources } from '../../src/api/types.ts';
@@ -24,7 +25,10 @@ export const workloadKinds: Readonly<Record<string, GroupVersionResource>> = {
 
 const schemaOf = (kind: string) => schemas.get(schemas.definitionOfKind(apiVersionOf(workloadKinds[kind]!), kind)!);
 
-/** Returns the paths of a kind's integer fields. A path omits list indexes and refers to each list's first item. */
+/**
+ * Returns the paths of a kind's integer and int-or-string fields. A path omits list indexes and refers to each list's
+ * first item.
+ */
 export function integerFields(kind: string): string[][] {
   const walk = (schema: Schema, path: string[]): string[][] => {
     if (schema.type === 'integer' || schema.$ref === specialTypes.intOrString) return [path];
@@ -88,7 +92,7 @@ const siblings: readonly [RegExp, Tree][] = [
   [/^status\.\w+Replicas$/, { replicas: maxInt32, readyReplicas: maxInt32 }],
 ];
 
-/** Returns a value with only the required fields. */
+/** Returns a placeholder value for the schema. An object gets only its required fields, and a list gets one item. */
 function minimal(schema: Schema): unknown {
   if (schema.type === 'integer' || schema.$ref === specialTypes.intOrString) return 1;
   const { type, items, required = [], properties = {}, enum: values } = schemas.resolve(schema);

@@ -19,7 +19,10 @@ interface Stretch {
   toMs: number;
 }
 
-/** Returns the longest time in which two machines answered for one address, and the longest in which none did. */
+/**
+ * Returns the longest time in which two machines answered for one address, and the longest gap between two answers for
+ * one address.
+ */
 export function longest(answers: readonly Answer[]): { bothMs: number; noneMs: number } {
   let [bothMs, noneMs] = [0, 0];
   for (const address of new Set(answers.map((answer) => answer.address))) {
@@ -47,7 +50,7 @@ export class LinkWatch {
   readonly #child: ChildProcess;
   readonly #answers: Answer[] = [];
 
-  /** `ownAddress` must be unused on the link. */
+  /** Creates the namespace on `bridge` and starts probing `addresses`. `ownAddress` must be unused on the link. */
   constructor(bridge: string, ownAddress: string, addresses: readonly string[]) {
     this.#namespace = `${bridge}-watch`;
     const ip = (line: string) => execFileSync('ip', line.split(' '));

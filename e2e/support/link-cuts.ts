@@ -13,7 +13,10 @@ export function macOf({ namespace }: Place): string {
   return link.address;
 }
 
-/** Drops IP traffic to and from `others`. ARP and neighbor discovery still pass, as with a misconfigured firewall. */
+/**
+ * Drops IP traffic to and from `others`, as a misconfigured firewall would. ARP and ICMPv6, which includes neighbor
+ * discovery, still pass.
+ */
 export function cutFrom(place: Place, others: readonly Place[]): void {
   const macs = `{ ${others.map(macOf).join(', ')} }`;
   const rules = (side: string) => [

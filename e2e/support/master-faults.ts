@@ -1,10 +1,13 @@
-/** Faults of single masters in a local cluster, and their effect on the Service `default/kubernetes`. */
+/**
+ * Helpers that inject faults into the masters of a local cluster, and read the effect on the Service
+ * `default/kubernetes`.
+ */
 import type { EndpointSlice } from '../../src/api/generated/types/discovery-v1.ts';
 import { ClusterTarget } from '../../src/cli/chaos/cluster-target.ts';
 import { openCluster } from '../../src/cli/local-cluster/open-cluster.ts';
 import type { Cluster } from './cluster.ts';
 
-/** The caller must close the returned target. */
+/** Returns a fault injection target for the cluster. The caller must close it. */
 export function chaosTarget({ dir }: Cluster): ClusterTarget {
   const { cluster, paths } = openCluster({ dir });
   return new ClusterTarget(cluster, paths);

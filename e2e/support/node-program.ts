@@ -10,7 +10,10 @@ export interface NodeProgram<Report> {
   stop(): Promise<Report>;
 }
 
-/** If `namespace` is undefined, the program runs in this process's namespace. */
+/**
+ * Starts the program, and resolves when it has printed `begun`. If `namespace` is undefined, the program runs in this
+ * process's network namespace.
+ */
 export async function startNodeProgram<Report>(
   namespace: string | undefined,
   file: string,

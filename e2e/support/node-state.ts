@@ -41,7 +41,8 @@ export async function readNodeState(
     addresses,
     routes,
     neighbours: neighbours.map((line) => line.split(' ')[0]!).filter(isPod),
-    // Ignores closed connections, which conntrack keeps for a while. Only flows that still lead to a pod matter.
+    // Keeps only the flows whose replies come from a pod. Ignores closed connections, which conntrack keeps for a
+    // while.
     flows: flows.filter(
       (line) =>
         !/TIME_WAIT|CLOSE|LAST_ACK/.test(line) &&
@@ -54,7 +55,7 @@ export async function readNodeState(
   };
 }
 
-/** Returns the lines that occur more often in `after` than in `before`. */
+/** Returns, for each kind of state, the lines that occur more often in `after` than in `before`. */
 export function leftBehind(before: NodeState, after: NodeState): Record<string, string[]> {
   return Object.fromEntries(
     Object.entries(after).map(([what, lines]) => {
@@ -70,7 +71,7 @@ export function leftBehind(before: NodeState, after: NodeState): Record<string, 
   );
 }
 
-/** Splits nft's output into one line per map element, because it prints several elements on one line. */
+/** Splits nft's output into one line per set or map element, because it prints several elements on one line. */
 function elementsApart(lines: readonly string[]): string[] {
   return lines.flatMap((line) =>
     line

@@ -15,7 +15,7 @@ export class Pebble {
   readonly #machines: MachineSet;
   readonly #machine: Machine;
 
-  /** The machine must see the repository. */
+  /** `name` is the machine that runs both servers. It must mount this repository, where their programs are cached. */
   constructor(machines: MachineSet, name: string) {
     this.#machines = machines;
     this.#machine = machines.get(name);

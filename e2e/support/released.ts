@@ -23,7 +23,8 @@ export class Release {
     const archive = execFileSync('git', ['-C', repository, 'archive', commit, ...paths], { maxBuffer: 2 ** 28 });
     execFileSync('tar', ['x', '-C', this.folder], { input: archive });
     if (paths.length > 0) return;
-    // Shares the installed packages, but not `.cache`, which holds each version's own build output.
+    // Links to this repository's installed packages, but not to `.cache`, which holds each version's own build output.
+    // Only the launcher's record of the installation is copied from there.
     const from = join(repository, 'node_modules');
     const to = join(this.folder, 'node_modules');
     mkdirSync(join(to, kept), { recursive: true });

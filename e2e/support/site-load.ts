@@ -9,7 +9,7 @@ export interface SiteReport {
   requests: number;
   slowestMs: number;
   answers: Record<string, number>;
-  /** `beganMs` is the request's start time, from `Date.now()`. */
+  /** The failed requests. `beganMs` is a request's start time, from `Date.now()`. */
   failures: { beganMs: number; reason: string }[];
 }
 

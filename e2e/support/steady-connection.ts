@@ -1,7 +1,7 @@
 /**
  * Keeps one TCP connection to an echo server open and uses it several times a second. As a program in a node's network
- * namespace, `node steady-connection.ts HOST PORT` prints `begun` at the first response, and a JSON report when its
- * input ends.
+ * namespace, `node steady-connection.ts HOST PORT` prints `begun` at the first response or failure, and a JSON report
+ * when its input ends.
  */
 import { connect } from 'node:net';
 
@@ -16,7 +16,10 @@ export interface ConnectionReport {
 export interface SteadyConnection {
   /** Resolves at the first response, or when the connection fails. */
   readonly begun: Promise<void>;
-  /** Sends a last message, waits for its response, and closes the connection. */
+  /**
+   * Sends a last message and waits for its response, unless the connection has already ended. Then closes the
+   * connection.
+   */
   stop(): Promise<ConnectionReport>;
 }
 

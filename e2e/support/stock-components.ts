@@ -19,7 +19,7 @@ export function findStockComponents(): string | undefined {
 export interface StockComponents {
   /** Returns the errors and panics that the two programs have logged. */
   errors(): string[];
-  /** Whether both programs are still running. */
+  /** Whether neither program has exited with an exit code. A program that a signal killed is not detected. */
   running(): boolean;
   stop(): Promise<void>;
 }

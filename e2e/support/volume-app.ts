@@ -26,7 +26,7 @@ export class VolumeApp {
     this.claim = `data-${this.pod}`;
   }
 
-  /** Creates the StatefulSet, with the volume at /data. */
+  /** Creates or updates the StatefulSet, with the volume at /data. */
   async apply(): Promise<void> {
     const { size = '64Mi', isBlock = false, env = {} } = this.#options;
     const labels = { app: this.#name };

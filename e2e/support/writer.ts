@@ -21,7 +21,7 @@ export function connect(kubeconfigFile: string): HttpClient {
 
 /**
  * Creates ConfigMaps `<prefix>-<n>` in `namespace` in an open loop, so a slow response does not delay the next request.
- * Each create is tried once.
+ * The writer does not retry a failed create, although its HTTP transport may.
  */
 export class SteadyWriter {
   readonly history: WriteHistory = { acknowledged: [], acknowledgedAtMs: [], failures: [], calls: [] };

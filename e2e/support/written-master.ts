@@ -22,7 +22,7 @@ export class WrittenMaster {
     this.#file = this.#command.at(-1)!;
   }
 
-  /** The master must be running. */
+  /** Reads the command line of the named master, which must be running. */
   static async of(cluster: Cluster, name: string): Promise<WrittenMaster> {
     const { pid } = (await cluster.status()).members.find((member) => member.name === name)!;
     return new WrittenMaster(cluster, name, pid!);

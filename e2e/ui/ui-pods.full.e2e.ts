@@ -51,7 +51,10 @@ async function reachPrompt(page: Page): Promise<void> {
   await expect.poll(afterEnter).toBeGreaterThan(before);
 }
 
-/** Collects all numbers that the counter has logged, from the top to the current end. The log keeps growing. */
+/**
+ * Scrolls through the log, and collects the counter's numbers from the top to the line that was last at the time of the
+ * call. The log keeps growing meanwhile.
+ */
 async function countedLines(log: Locator): Promise<number[]> {
   const found = new Set<number>();
   const end = await latest(log);

@@ -1,4 +1,6 @@
-/** Tests everyday dashboard tasks. Each must take at most four steps from the object's page. */
+/**
+ * Tests everyday dashboard tasks. A task that runs through `task` may take at most four steps from the object's page.
+ */
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { barriersEverywhere, openBrowser, signIn } from '../support/browser.ts';

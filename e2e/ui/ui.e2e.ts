@@ -106,7 +106,7 @@ test('a signed-in user sees the cluster before any script runs', async () => {
   const scripts = '**/ui/assets/*';
   await page.route(scripts, (route) => route.abort());
   const nodes = page.getByRole('heading', { name: 'Nodes' });
-  // Retries, because a busy server sends the page without the prerendered content.
+  // Retries, because a busy server may send the page without the prerendered content.
   await expect.poll(async () => (await page.goto(ui)) && nodes.count(), { timeout: 30_000 }).toBe(1);
   expect(await page.getByRole('listitem').filter({ hasText: 'leader' }).count()).toBe(1);
   await page.context().close();

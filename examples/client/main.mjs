@@ -19,7 +19,7 @@ await cluster
     if (!(error instanceof ApiError && error.reason === 'AlreadyExists')) throw error;
   });
 
-// The informer survives the failure of any master, and reports no change twice.
+// The informer resumes its watch on another master if one fails, and reports no change twice.
 const available = Promise.withResolvers();
 const changed = ({ metadata, status = {} }) => {
   console.log(`changed at ${metadata.resourceVersion}`);

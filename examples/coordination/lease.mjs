@@ -57,7 +57,7 @@ export async function fencingRevision({ kv }, key, lost) {
 
 /**
  * Runs `work(lease, lost)` with a lease that is kept alive. The lease's keys are deleted when `work` ends, or when the
- * lease expires after this program dies.
+ * lease expires because this program has died or cannot renew it.
  */
 export async function withLease({ leases }, work) {
   const lost = new AbortController();

@@ -1,5 +1,6 @@
-// Runs `work(lost, revision)` while holding a distributed lock. `lost` is a signal that aborts before another client
-// can acquire the lock, and `revision` is a fencing token.
+// Runs `work(lost, revision)` while holding a distributed lock. `lost` is a signal that aborts when the lease cannot be
+// renewed, normally before another client can acquire the lock. `revision` is a fencing token, which protects against a
+// holder that was paused for too long to notice.
 import { ask, fencingRevision, withLease } from './lease.mjs';
 
 export function hold(etcd, name, work) {

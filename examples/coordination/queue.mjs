@@ -1,4 +1,5 @@
-// A queue: each job is done by one worker at a time, oldest first, and returns to the queue if its worker dies.
+// A work queue. Workers claim jobs oldest first, and a job has at most one claim at a time. If a worker dies or loses
+// its lease, its job returns to the queue, so a job may run more than once.
 import { randomUUID } from 'node:crypto';
 import { ask, withLease } from './lease.mjs';
 

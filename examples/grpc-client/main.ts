@@ -1,6 +1,6 @@
 /**
- * Creates a Deployment over Trimast's gRPC API and watches it until it is available. On failure it prints the reason
- * and exits with code 1.
+ * Creates a Deployment over Trimast's gRPC API, unless it already exists, and watches it until it is available. On
+ * failure it prints the reason and exits with code 1.
  *
  *   node examples/grpc-client/main.ts --address HOST:6444 --ca ca.crt --cert admin.crt --key admin.key
  */
@@ -67,7 +67,10 @@ function decode(object: ResourceObject | undefined): Deployment {
   return JSON.parse(new TextDecoder().decode(object.content.value)) as Deployment;
 }
 
-/** Whether the Deployment is available at its current generation. */
+/**
+ * Whether the status is for the current generation, all desired replicas are available, and the `Available` condition
+ * is true.
+ */
 function isAvailable({ metadata, spec, status }: Deployment): boolean {
   const condition = status?.conditions?.find((candidate) => candidate.type === 'Available');
   return (
@@ -93,9 +96,9 @@ async function create(client: GrpcClient<typeof ResourceService>, deadline: numb
 }
 
 /**
- * Prints each new state of the Deployment until it is available.
+ * Waits until the Deployment is available, and prints its replica counts whenever they change.
  *
- * @throws Error if the Deployment is deleted or the watch ends first
+ * @throws Error if the Deployment is deleted, or if the watch ends, fails or reaches the deadline first
  */
 async function watchUntilAvailable(
   client: GrpcClient<typeof ResourceService>,

@@ -3,9 +3,8 @@
  *
  *   node examples/kv-stream/main.ts --endpoints HOST:PORT[,...] --cacert F --cert F --key F
  *     [--clients 100] [--in-flight 64] [--seconds 5] [--value-bytes 256]
- *
- * `trimast status` prints the connection arguments. Every write gets a response: committed, refused or unknown. The
- * program counts each outcome.
+ *  `trimast status` prints the connection arguments. The program counts the writes by outcome: committed, refused or
+ *  unknown. It fails if a stream breaks.
  */
 import { parseArgs } from 'node:util';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';

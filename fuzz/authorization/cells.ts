@@ -62,7 +62,10 @@ export interface AuthorizationTable {
 
 const verbs = ['get', 'list', 'watch', 'create', 'update', 'patch', 'delete', 'deletecollection'];
 
-/** Additional verbs and resources to check, beyond the served resources. */
+/**
+ * Combinations to check in addition to the standard verbs on each served resource, such as special verbs and resources
+ * that discovery does not list.
+ */
 const special: readonly (readonly [verb: string, group: string, resource: string])[] = [
   ['bind', 'rbac.authorization.k8s.io', 'roles'],
   ['bind', 'rbac.authorization.k8s.io', 'clusterroles'],

@@ -1,11 +1,10 @@
 /**
- * Records what a real kube-apiserver allows each default subject to do, for `table.test.ts`. The server needs
- * `Node,RBAC` authorization, and a controller manager for the aggregated roles.
+ * Records what a real kube-apiserver allows the default subjects and those in `setup.json` to do, for `table.test.ts`.
+ * The server needs `Node,RBAC` authorization, and a controller manager for the aggregated roles.
  *
  *   node fuzz/authorization/record.ts KUBECONFIG
- *
- * Missing objects from `setup.json` are created first. The output, `kube.json.gz`, is committed. It holds the discovery
- * data, the subjects, one bit per cell, and a few complete review results.
+ *  Missing objects from `setup.json` are created first. The output, `kube.json.gz`, is committed. It holds an
+ *  `AuthorizationTable`.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';

@@ -148,8 +148,8 @@ it('access reviews return the same status and reason as kube-apiserver, except f
 });
 
 /**
- * Compares two review results. If several bindings allow a request, kube-apiserver names a random one, so the binding's
- * name is not compared.
+ * Compares two review results. If RBAC allowed the request in both, the reasons are not compared, because
+ * kube-apiserver names an arbitrary one of the bindings that allow it.
  */
 function isSame(ours: Explicit['status'] | undefined, real: Explicit['status']): boolean {
   const text = JSON.stringify(ours);

@@ -68,7 +68,7 @@ export function protobuf(object: Json, schema: string): Buffer | undefined {
   try {
     return encodeAs(schema, object as unknown as KubernetesObject);
   } catch {
-    // A value of the wrong type makes the object impossible to encode as protobuf.
+    // Encoding can fail, for example because a field has a value of the wrong type.
     return undefined;
   }
 }

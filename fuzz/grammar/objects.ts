@@ -1,4 +1,7 @@
-/** Generates objects, either from the schema or by mutating a valid object. */
+/**
+ * Generates API objects. Each starts as a known object, a sample or a value built from the schema, and is then usually
+ * mutated.
+ */
 import type { ResourceDefinition } from '../../src/api/definition.ts';
 import { builtInSchemas, type Schema, type SchemaSet, specialTypes } from '../../src/api/schema/schema.ts';
 import { apiVersionOf } from '../../src/api/types.ts';
@@ -92,7 +95,7 @@ function specialValue(prng: Prng, ref: string): unknown {
   }
 }
 
-/** Makes one random change to `root`, in place. */
+/** Makes at most one random change to `root`, in place. */
 export function mutate(prng: Prng, root: Json, schema?: Schema): void {
   const schemas = builtInSchemas();
   let at: Json | unknown[] = root;

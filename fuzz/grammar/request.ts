@@ -13,7 +13,7 @@ import { anyJson, anyString } from './values.ts';
 
 export interface Planned {
   readonly request: FuzzCase;
-  /** The kind of object that the response is expected to hold. */
+  /** The resource that the request addresses. It is undefined for cases from `anyRaw`, `oddPath` and `virtual`. */
   readonly definition: ResourceDefinition | undefined;
 }
 
@@ -182,7 +182,10 @@ function read(world: World, known: KnownObject | undefined, definition: Resource
   return { request: http(world, method, `${path}${anyQuery(world, 'GET')}`), definition: own };
 }
 
-/** Generates a write that reconfigures the API itself: a CRD, a webhook configuration or an admission policy. */
+/**
+ * Generates a write that reconfigures the API itself: a CRD, a webhook configuration, an admission policy or a policy
+ * binding.
+ */
 function configuration(world: World): Planned {
   const { prng } = world;
   const [resource, object] = prng.pick<() => readonly [string, Json]>([

@@ -111,7 +111,7 @@ export function anyJson(prng: Prng, depth = 0): unknown {
   }
 }
 
-/** Generates JSON nested deeply enough to overflow the stack of code that recurses without a limit. */
+/** Generates JSON that is nested up to 100,000 levels deep, to find code that recurses without a limit. */
 export function deepJson(prng: Prng): string {
   const depth = prng.pick([200, 1000, 9000, 20_000, 100_000]);
   return prng.chance(0.5) ? '['.repeat(depth) + ']'.repeat(depth) : `${'{"a":'.repeat(depth)}1${'}'.repeat(depth)}`;

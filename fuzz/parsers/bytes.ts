@@ -4,8 +4,8 @@ import { setImmediate as turn } from 'node:timers/promises';
 import type { Prng } from '../../src/lib/prng.ts';
 
 /**
- * `floodBytes` is the most that a peer that never reads will send. `maxUnsentBytes` is the most response bytes that may
- * be queued for that peer.
+ * A peer that never reads stops sending once it has sent `floodBytes`. At most `maxUnsentBytes` of responses may be
+ * queued for that peer.
  */
 export const floodBytes = 8 * 2 ** 20;
 export const maxUnsentBytes = 2 * 2 ** 20;
@@ -64,9 +64,10 @@ export function connectionTo(peer: { readonly reads: boolean }): Duplex {
 }
 
 /**
- * Acts as a peer that never reads, and sends until our end stops reading or `floodBytes` are sent.
+ * Acts as a peer that never reads. It sends until our end stops reading or closes, or until `floodBytes` are sent, and
+ * returns a label for the outcome.
  *
- * @throws Error if our end queues responses without a limit
+ * @throws Error if our end queues more than `maxUnsentBytes` of responses
  */
 export async function flood(connection: Duplex, next: () => Buffer): Promise<string> {
   for (let sent = 0; sent < floodBytes; ) {

@@ -31,7 +31,7 @@ export function withoutEmpty(value: unknown): unknown {
 }
 
 export interface ObjectOptions {
-  /** The probability that an optional field is set. */
+  /** The probability that an optional field of a nested object is generated. Top-level fields are always generated. */
   readonly likely: number;
   /**
    * Gives a non-empty value to every field that Go always serializes, so that defaulting does not affect the
@@ -101,7 +101,10 @@ export function fittingValue(prng: Prng, schema: Schema, options: ObjectOptions,
 /** Fields that Go serializes as null when they are unset. */
 const nullWhenAbsent: ReadonlySet<string> = new Set(['apiGroup', 'names']);
 
-/** Whether Go always serializes the field, even if it was not set: structs, times and int-or-string values. */
+/**
+ * Whether Go serializes the field even if it was not set. That applies to times, int-or-string values, and fields with
+ * a default in the schema, such as structs.
+ */
 function isAlwaysThere({ $ref, default: value }: Schema): boolean {
   return value !== undefined || $ref === specialTypes.time || $ref === specialTypes.intOrString;
 }

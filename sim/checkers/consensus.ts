@@ -1,7 +1,7 @@
 /**
  * Checks Raft's safety properties (Raft dissertation, figure 3.2) on the members' logs after every event loop turn of a
- * Raft thread. The checker keeps the history of the whole run, across crashes. All checks are incremental and examine
- * only new state.
+ * Raft thread. The checker keeps the history of the whole run, across crashes. Most checks examine only what has
+ * changed since the previous turn.
  */
 import { decodeConfiguration } from '../../src/raft/core/configuration.ts';
 import type { Raft } from '../../src/raft/core/raft.ts';
@@ -44,7 +44,8 @@ export class ConsensusChecker {
   readonly #seen = new Map<number, SeenLog>();
   readonly #durable = new Map<number, DurableLog>();
   /**
-   * The durable votes, by term and voter. A member that votes again after losing its disk counts as a different voter.
+   * The candidate of each vote that was synced or sent, by term and voter. When a member loses its disk, its votes move
+   * to `#former`, so that it may vote again.
    */
   readonly #votes = new Map<number, Map<number, number>>();
   /** The votes and entries on disks that members have since lost. They were valid when the member acknowledged them. */
@@ -56,7 +57,10 @@ export class ConsensusChecker {
   readonly #configurations = new Map<Entry, Configuration>();
   /** The newest committed configuration entry, or undefined for the initial configuration. */
   #committedConfiguration: Entry | undefined;
-  /** Members whose disk was replaced. Their earlier votes and acknowledgments are not checked. */
+  /**
+   * The members that were passed to `excuse`. They may vote twice in a term, and the quorum checks assume that they
+   * voted for the leader and hold every entry.
+   */
   readonly #excused = new Set<number>();
   elections = 0;
   onLeader: (id: number, term: number) => void = () => undefined;
@@ -79,7 +83,7 @@ export class ConsensusChecker {
     return this.#committed[index];
   }
 
-  /** Whether any member ever had this proposal in its log. */
+  /** Whether this proposal was ever observed in a member's log. */
   appended(origin: number, sequence: number): boolean {
     for (const { entry } of this.#places.values())
       if (entry.origin === origin && entry.sequence === sequence) return true;
@@ -190,9 +194,8 @@ export class ConsensusChecker {
         'promises after disk',
         `member ${id} acknowledged entry ${index}, on its disk are entries up to ${durable.lastIndex}`,
       );
-    // Compares the acknowledged entry with the leader's only if both members are still in the response's term. A
-    // response from an older term is harmless, because the peer that advanced this member's term has a quorum without
-    // it.
+    // Compares the acknowledged entry with the leader's only if both members are still in the response's term, because
+    // a leader of a later term may have replaced the entry.
     const matters = leader?.role === 'leader' && leader.term === term && durable.term === term && index > 0;
     const meant = matters ? leader.log.term(index) : undefined;
     if (meant !== undefined && !durable.has(index, meant))

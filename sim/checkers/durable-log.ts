@@ -1,6 +1,7 @@
 /**
  * Tracks what a member's disk is known to hold, from the batches that its storage reported as complete. It supports two
- * invariants: a member acknowledges only what is on disk, and nothing that was on disk is missing after a crash.
+ * invariants: a member acknowledges only what is on disk, and nothing that was on disk is missing after a crash. The
+ * second is not checked if a write was pending at the crash, or if `forgiven` is set.
  */
 import type { SnapshotMeta } from '../../src/raft/core/types.ts';
 import type { LogStorage, LogWrite } from '../../src/raft/log-storage.ts';
@@ -17,10 +18,7 @@ export class DurableLog {
   /** Batches that were submitted to the storage but are not known to be durable. */
   readonly #pending = new Set<LogWrite>();
   #wasPending = false;
-  /**
-   * Whether an injected fault damaged or replaced the disk. If so, the next reload accepts the disk's content
-   * unchecked.
-   */
+  /** Whether an injected fault damaged the disk. If so, the next reload accepts the disk's content unchecked. */
   forgiven = false;
 
   constructor(id: number, judge: Judge) {

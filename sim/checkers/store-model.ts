@@ -1,7 +1,7 @@
 /**
  * A deliberately simple reference model of the store. It runs each committed command once, when the first member
- * applies it. All members' results, revisions, reads and watch events are compared with the model, and their state
- * hashes with each other.
+ * applies it, and checks that member's result. The members' revisions, reads and watch events are compared with the
+ * model, and their state hashes with each other.
  */
 import type { ApplyResult } from '../../src/store/apply.ts';
 import { isBatch, splitBatch } from '../../src/store/batch.ts';
@@ -63,7 +63,10 @@ export class StoreModel {
     return this.#after.length - 1;
   }
 
-  /** Checks the result, revision and state hash of a member that has applied an entry. */
+  /**
+   * Checks a member that has applied an entry. For the first member to apply it, the result and revision are compared
+   * with the model. For later members, the revision and state hash are compared with the first member's.
+   */
   applied(
     id: number,
     index: number,

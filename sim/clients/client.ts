@@ -1,7 +1,7 @@
 /**
- * A client that runs one operation at a time against any member, and adds its writes and single-key reads to the run's
- * history. Responses are compared with the model immediately. The history is checked for linearizability at the end of
- * the run.
+ * A client that runs one operation at a time against any member. Responses are compared with the model immediately.
+ * Successful single-key reads, and writes that were not definitely refused, are added to the run's history, which is
+ * checked for linearizability at the end.
  */
 import { type KeyValue, StoreError, type Transaction, type TransactionResult } from '../../src/store/types.ts';
 import type { Input, Operation, Step, Value } from '../checkers/linearizability.ts';
@@ -98,8 +98,7 @@ export class Client {
       async ({ store, node }) => {
         const { isLeader, term } = node.leadership();
         const fenceTerm = fenced && isLeader ? term : undefined;
-        // A write without its own timeout is batched into one log entry with the other writes of the same event loop
-        // turn.
+        // A write without its own timeout can share a log entry with other writes of the same event loop turn.
         return store.transact(sent, shared ? { fenceTerm } : { timeoutMs: world.scenario.timeoutMs, fenceTerm });
       },
       (answer) => this.#written(input, transaction, callMs, floor, nested ? unnested(answer) : answer),

@@ -1,6 +1,6 @@
 /**
- * A client that holds one lease at a time: it grants the lease, attaches a key, renews it for a while, then lets it
- * expire. {@link LeaseBook} checks that each lease lasts as long as was acknowledged.
+ * A client that renews one lease at a time: it grants a lease, attaches a key, renews it for a while, then abandons it
+ * and grants the next. {@link LeaseBook} checks that each lease lasts as long as was acknowledged.
  */
 import { StoreError } from '../../src/store/types.ts';
 import type { Judge } from '../checkers/violation.ts';
@@ -18,8 +18,8 @@ interface Known {
 }
 
 /**
- * Checks that no lease expires earlier than its TTL after the last acknowledged renewal, in the simulation's global
- * time.
+ * Checks that a lease lasts for its TTL from the start of the last acknowledged grant or renewal. The TTL is measured
+ * on the cluster's fastest clock.
  */
 export class LeaseBook {
   readonly #judge: Judge;

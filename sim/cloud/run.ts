@@ -1,7 +1,7 @@
 /**
  * Runs the cloud controllers between a fake API and a {@link SimulatedCloud}, from one seed. Machines are created,
- * stopped, started and deleted, agents go silent, Services change their type, and leaders are deposed at any moment.
- * Then the faults stop, and the API and the cloud must converge.
+ * stopped, started and deleted, and agents go silent. Services are created, deleted and given another type, and leaders
+ * are deposed at random. Then the faults stop, and the API and the cloud must converge.
  */
 import type { Node, Service, Taint } from '../../src/api/generated/types/core-v1.ts';
 import { uninitializedTaint } from '../../src/api/kinds/node/of-cloud.ts';
@@ -94,7 +94,8 @@ export async function runCloud(seed: number): Promise<CloudRun> {
     const machine = cloud.machineOf.get(name)!;
     if (machine.goneMs !== undefined) return;
     const fate = random.integer(0, 3);
-    // 0 turns the machine off, 1 deletes it, 2 only silences its agent, and 3 brings it back.
+    // 0 turns the machine off, 1 deletes it, and 2 leaves it as it is. In these three cases its agent goes silent. 3
+    // turns the machine on and makes its Node ready.
     if (fate === 0) machine.isOff = true;
     if (fate === 1) machine.goneMs = clock.monotonicMs();
     if (fate === 3) machine.isOff = false;

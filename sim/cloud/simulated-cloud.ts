@@ -42,7 +42,7 @@ export class SimulatedCloud implements CloudProvider {
   readonly balancerOf = new Map<string, SimulatedBalancer>();
   /** Keyed by CIDR, because a cloud has one route for each range. */
   routeTo: ReadonlyMap<string, Route> = new Map();
-  /** Counts the injected faults by kind, because a run without faults proves nothing. */
+  /** Counts the calls that were made to fail or hang, by kind of fault. Delays and stale responses are not counted. */
   readonly faults = new Map<string, number>();
   isCalm = false;
   /** Simulates an account without permission to see machines: every machine is reported as gone. */

@@ -23,8 +23,8 @@ export class ClusterThread {
   }
 
   /**
-   * Returns the mutants that make this seed fail when enabled alone. Most seeds detect no mutant, so all are enabled
-   * together first, and the group is halved only if that run fails.
+   * Returns mutants that make this seed fail when enabled alone. Most seeds detect no mutant, so all are enabled
+   * together first, and the group is halved only if that run fails. A mutant that others in its group mask is missed.
    */
   async hunt(mutants: readonly string[], seed: number): Promise<Map<string, RunResult>> {
     const result = await this.run({ seed, mutants });

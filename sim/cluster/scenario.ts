@@ -31,8 +31,8 @@ export interface Scenario {
   readonly graceSeconds: number;
   readonly snapshotEveryEntries: number;
   /**
-   * Leaves out Events, default roles and built-in custom kinds, which account for more than half of the CPU time of a
-   * run.
+   * Whether to save CPU time by storing no Events from controllers, and by creating only two system namespaces instead
+   * of all bootstrap objects, such as the default roles.
    */
   readonly isLean: boolean;
 }

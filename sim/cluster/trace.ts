@@ -34,7 +34,10 @@ function factsOf(object: TypedObject | undefined): Record<string, unknown> {
   };
 }
 
-/** Returns the trace line for a write, or undefined if its resource is omitted or no traced field changed. */
+/**
+ * Returns the trace line for a write. Returns undefined if its resource is omitted, or for an update that neither
+ * changes a traced field nor starts a deletion.
+ */
 export function traceLine(change: Change, deleters: readonly string[]): string | undefined {
   const { resource, revision, before, after } = change;
   if (unreported.test(resource)) return undefined;

@@ -30,14 +30,12 @@ import { drawScenario, type Scenario } from './scenario.ts';
 import { traceLine } from './trace.ts';
 import { Users } from './users/users.ts';
 
-/** The time allowed for convergence. It is longer than every backoff and safety timer that a fault can start. */
+/** The base time allowed for convergence. It must exceed the backoffs and safety timers that a fault can start. */
 const settlingMs = 420_000;
 /** The number of grace periods that are added to `settlingMs`, because a rollout waits for one after another. */
 const gracePeriods = 5;
 const startupMs = 240_000;
-/**
- * The limit for detecting a busy loop: ten times the number of events in the busiest simulated second of a normal run.
- */
+/** More events than this in one simulated second count as a busy loop. Normal runs stay far below this limit. */
 const maxEventsPerSecond = 200_000;
 
 export interface RunOptions {
@@ -50,7 +48,7 @@ export interface RunOptions {
 export interface RunResult {
   readonly seed: number;
   readonly failure: string | undefined;
-  /** A hash of all committed writes. Equal digests mean equal runs. */
+  /** A hash of all committed writes, used to check that a run is deterministic. */
   readonly digest: string;
   readonly counts: Readonly<
     Record<'simulatedS' | 'writes' | 'elections' | 'faults' | 'requests' | 'podStarts', number>

@@ -1,10 +1,9 @@
 /**
- * The disk of one member: a key-value part, which stands in for RocksDB, and files. A write is visible immediately and
- * durable after a sync.
- *
- * After a power failure:
+ * The disk of one simulated machine: a key-value part, which stands in for RocksDB, and files. A write is visible
+ * immediately and durable after a sync.
+ *  After a power failure:
  * - A prefix of the unsynced batches survives. RocksDB's log is sequential and checksummed, so each batch is atomic.
- * - An unsynced file may have any length.
+ * - An unsynced file has its old content, its new content, or only part of an append.
  * - A renamed file has its old or new name, unless the directory was synced.
  */
 import type { Prng } from '../../src/lib/prng.ts';

@@ -1,7 +1,8 @@
 /**
  * Replaces `src/raft/log-writer.ts`. Jobs pass through both ends of the real mailbox (log-mailbox.ts), with late and
  * spurious wakeups. Their steps run in the same order as in the real writer thread, with the simulated disk's latency,
- * and the power can fail between any two steps. One simulated disk stands for both the journal and RocksDB.
+ * so the power can fail between steps (see `#start` for the exception). One simulated disk stands for both the journal
+ * and RocksDB.
  */
 import { Prng } from '../../src/lib/prng.ts';
 import { decodeJob, jobCodes, type LogJob } from '../../src/raft/log-job.ts';
@@ -125,6 +126,7 @@ export class LogWriter {
 
   /**
    * If `isAwaited`, the Raft thread is blocked, and the job completes within this call so that no crash can intervene.
+   * A job that lowers the tail mark always runs asynchronously.
    */
   #start(job: Buffer, isAwaited: boolean): void {
     this.#isBusy = true;

@@ -1,4 +1,7 @@
-/** All mutants. Put a new mutant in its own file and list it here. */
+/**
+ * The mutants of the Raft and store simulator; those for `--cluster` are in `sim/cluster/mutants`. Put a new mutant in
+ * its own file and list it here.
+ */
 
 import acknowledgeBeforeWrite from './acknowledge-before-write.ts';
 import answerOfAnotherProcess from './answer-of-another-process.ts';

@@ -48,10 +48,10 @@ export class Member implements LaneOwner {
   readonly id: number;
   readonly world: World;
   disk = new Disk();
-  /** The ID of the member's data directory. Set only in runs in which machines lose their disks. */
+  /** The ID of the member's data directory. It is set only in runs in which machines can lose their disks. */
   mark: string | undefined;
   #marks = 0;
-  /** Whether the member has lost its disk at least once. */
+  /** Whether the member has permanently lost a disk at least once. */
   lost = false;
   /** The newest epoch that this machine knows. It survives a disk replacement. */
   epoch: KnownEpoch = { epoch: 1 };
@@ -73,7 +73,7 @@ export class Member implements LaneOwner {
   borderDelayMs = 0;
   /** Whether the member joins an existing cluster. */
   joins = false;
-  /** Whether the member has already been added once. A member never rejoins under the same ID. */
+  /** Whether the nemesis has already tried to add this member. It does not try twice with the same ID. */
   hasJoined = false;
   #isBlank = false;
   readonly #crashListeners = new Set<() => void>();
@@ -229,7 +229,7 @@ export class Member implements LaneOwner {
     });
   }
 
-  /** Simulates a power failure, which loses some or all unsynced data. */
+  /** Simulates a power failure, which ends the process and may lose unsynced data. */
   crash(): void {
     this.#end();
     this.disk.powerFailure(this.world.prng);
@@ -296,7 +296,10 @@ export class Member implements LaneOwner {
     return { dir: dataDir, maxBytes: 0, slabBytes: 256, onDamaged: fail, onRefused: fail };
   }
 
-  /** Wraps the store's state machine, so that the checkers see every input and result. */
+  /**
+   * Wraps the store's state machine, so that the checkers see every applied entry with its result, and every restored
+   * snapshot.
+   */
   #watched({ stateMachine, store }: CreatedStore): StateMachine<ApplyResult> {
     const { consensus, model, scenario } = this.world;
     return {

@@ -1,6 +1,7 @@
 /**
  * A lane is one thread of a simulated process: a serial queue of work with its own clock. Timers, immediates and disk
- * replies run in the lane that started them. A stalled lane runs its work later, and a dead lane never does.
+ * replies run in the lane that started them. A stalled lane postpones its work, except that of devices, and a dead lane
+ * runs none.
  */
 import type { EventQueue } from '../event-queue.ts';
 
@@ -11,7 +12,10 @@ export interface LaneOwner {
   failed(lane: Lane, error: unknown): void;
 }
 
-/** The monotonic clock of one process. It may run fast or slow, but never backwards. */
+/**
+ * The skew of one process's clocks. Its monotonic clock may run fast or slow, but never backwards. Its wall clock also
+ * has an offset.
+ */
 export interface SkewedClock {
   /** Milliseconds of this clock per millisecond of the simulation's global time. */
   rate: number;
@@ -86,7 +90,10 @@ export class Lane {
     this.#events.at(delayMs, run, this);
   }
 
-  /** Schedules `run` right after the current turn, like setImmediate. Outside a turn, `run` gets its own turn. */
+  /**
+   * Schedules `run` like setImmediate, usually at the end of the current turn. It gets a turn of its own if this lane
+   * is not running, if immediates lag, or if `maxImmediates` are queued.
+   */
   soon(run: () => void): void {
     const nowMs = this.#events.nowMs;
     const atMs = Math.max(nowMs + this.immediateLagMs(), this.#lastImmediateMs);

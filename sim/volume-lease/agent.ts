@@ -25,7 +25,7 @@ export interface AgentOptions {
   readonly masters: Masters;
   readonly onMounted: (node: string) => void;
   readonly onHeard: (node: string, master: number) => void;
-  /** The fraction of messages that are delayed by seconds. */
+  /** The fraction of messages that are delayed by up to 25 seconds while `masters.isSlow` is set. */
   readonly lateness: number;
   /** An injected bug: the lease starts when the response arrives, not when the request was sent. */
   readonly countsFromAnswer: boolean;

@@ -1,6 +1,6 @@
 /**
- * Models a master that believes it is the leader. It tracks node health, maintains one StatefulSet pod, attaches the
- * pod's volume, and takes the volume from lost nodes by the real rules.
+ * Models the controllers of one master. While the master believes it is the leader, they track node health, maintain
+ * one StatefulSet pod, attach the pod's volume, and take the volume from lost nodes by the production rules.
  */
 import type { Node, Pod } from '../../src/api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../src/api/generated/types/storage-v1.ts';
@@ -197,7 +197,10 @@ function withoutPod(state: State, { metadata }: Pod): State | undefined {
   return state.pod?.metadata?.uid === metadata?.uid ? { ...state, pod: undefined } : undefined;
 }
 
-/** Removes the attachment if the volume is detached. Otherwise only sets its `deletionTimestamp`. */
+/**
+ * Removes the attachment if `isDetached`, and otherwise only sets its `deletionTimestamp`. Returns undefined if nothing
+ * would change.
+ */
 function withoutAttachment(state: State, { metadata }: VolumeAttachment, isDetached: boolean): State | undefined {
   const isIt = (one: VolumeAttachment) => one.metadata?.uid === metadata?.uid;
   if (!state.attachments.some((one) => isIt(one) && (isDetached || !one.metadata?.deletionTimestamp))) return undefined;

@@ -87,7 +87,10 @@ export class Masters {
     return a === b || (this.isRunning(a) && this.isRunning(b) && !this.#cuts.has(pairOf(a, b)));
   }
 
-  /** Elects a master that can reach a quorum. The previous leader learns of it later. */
+  /**
+   * Elects a master that can reach a quorum, if there is one. A deposed leader keeps believing that it leads for up to
+   * 20 seconds.
+   */
   elect(): void {
     const able = ids.filter((id) => this.#hasMajority(id));
     if (able.length === 0) return;
@@ -121,8 +124,8 @@ export class Masters {
   }
 
   /**
-   * Performs a linearizable read: the state is at least as new as it was at the call. `done` is never called without a
-   * quorum.
+   * Performs a linearizable read: the state is at least as new as it was at the call, and `done` is never called
+   * without a quorum. The injected bug `readsAtOnce` breaks both guarantees.
    */
   read(from: number, done: (state: State) => void): void {
     if (this.readsAtOnce) {

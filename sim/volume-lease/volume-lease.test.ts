@@ -14,10 +14,7 @@ test('running a seed twice gives the same result', () => {
   expect(runSeed(7)).toEqual(runSeed(7));
 });
 
-/**
- * Each injected bug, with the seed at which the search for it starts. If that seed does not detect the bug, the search
- * continues with later seeds.
- */
+/** Each injected bug, with the first of the 1,000 seeds that are searched for a run that detects it. */
 const mistakes: [keyof Mistakes, number][] = [
   ['hasNoMargin', 785],
   ['countsFromAnswer', 28],

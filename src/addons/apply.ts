@@ -1,4 +1,7 @@
-/** Applies one object of an add-on server-side, unless neither the manifest nor the object has changed. */
+/**
+ * Applies one object of an add-on with server-side apply. The apply is skipped when it is not needed or not allowed,
+ * for example if nothing has changed or the add-on may not take over the existing object.
+ */
 import { ApiError, isReason } from '../api/status.ts';
 import { resources, type TypedObject } from '../api/types.ts';
 import { gone } from '../controllers/runtime/gone.ts';
@@ -79,8 +82,8 @@ export async function applyObject(
     return { live, applied: fingerprint(manifest, live) };
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    // These errors are transient: for example, the add-on's own webhook is not serving yet, or a namespace is
-    // terminating.
+    // Treats throttling, server errors, conflicts and terminating namespaces as transient. For example, the add-on's
+    // own webhook may not be serving yet.
     const isPassing = error.code >= 429 || error.code === 409 || /being terminated/.test(error.message);
     return { ...kept, problem: (isPassing ? waiting : failure)(error.message) };
   }

@@ -1,4 +1,7 @@
-/** Keeps the objects of every Addon applied, reports why they are not ready, and prunes those that were removed. */
+/**
+ * Keeps the objects of every Addon applied and reports why they are not ready. It prunes an object when its manifest is
+ * removed or the Addon is deleted, unless a rule in `keep.ts` protects it.
+ */
 import type { Deployment } from '../api/generated/types/apps-v1.ts';
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import { resources, type TypedObject } from '../api/types.ts';
@@ -32,7 +35,10 @@ const workers = 2;
  * of the add-on's objects.
  */
 const restMs = 300;
-/** Rejected writes are retried on a timer, because no event signals that they would succeed. */
+/**
+ * Problems such as a rejected write or an unfinished prune are retried on a timer, because no event may signal that a
+ * retry would succeed.
+ */
 const retryMs = 3_000;
 const failedRetryMs = 30_000;
 const maxNotes = 100;
@@ -122,7 +128,8 @@ export class AddonController implements Runnable {
       // A Service's problem is listed after those of workloads, because it usually only waits for their pods.
       if (state) (kind.kind === 'Service' ? unserved : unready).push(about(state));
     }
-    // Prune only if no object was rejected, because a rejected object may be the replacement of a removed one.
+    // Prune only if no object was rejected or has an unknown kind, because such an object may be the replacement of a
+    // removed one.
     const removed = [...entries.values()];
     const pruned = refused.length === 0 ? await prune(this.#cluster, addon.metadata!.name!, removed) : undefined;
     const problems = [...unready, ...refused, ...unserved, ...(pruned?.problem ? [pruned.problem] : [])];

@@ -8,7 +8,10 @@ import { pullReasons } from './health.ts';
 import { type Addon, addonGroup, type BuiltInAddon } from './types.ts';
 
 const previousImageAnnotation = `${addonGroup}/previous-image`;
-/** How long a pull must fail before the fallback, so that a brief registry outage does not hold back security fixes. */
+/**
+ * How long after its start a pod may still fail to pull the new image before the add-on falls back. The wait keeps a
+ * brief registry outage from holding back security fixes.
+ */
 const pullPatienceMs = 90_000;
 
 export interface ImageStep {

@@ -1,9 +1,9 @@
 /**
- * A Job runs once for each version of its manifest, even if it is deleted afterwards, for example by its TTL. Its
- * inventory entry records the run as `job DIGEST`, followed by ` failed` if it failed.
- *
- * The TTL is set only after the Job has finished and the inventory records that. Otherwise the Job could disappear
- * before any leader has recorded it. The TTL counts from the Job's end either way. Pure.
+ * A Job runs once for each version of its manifest, even if it is deleted afterwards, for example by its TTL. The
+ * exception is a failed Job without a TTL, which runs again when it is deleted. The inventory entry records the run as
+ * `job DIGEST`, followed by ` failed` if it failed.
+ * The TTL is normally set only after the Job has finished and the inventory records that. Otherwise the Job could
+ * disappear before any leader has recorded it. The TTL counts from the Job's end either way. Pure.
  */
 import type { Job } from '../api/generated/types/batch-v1.ts';
 import type { TypedObject } from '../api/types.ts';
@@ -28,8 +28,8 @@ export function withoutTimeToLive(job: Manifest): Manifest {
 }
 
 /**
- * Returns the inventory entry for a Job that has already run and no longer exists, or undefined if the Job should be
- * created.
+ * For a Job that no longer exists, returns the fingerprint of its earlier run and any failure, or undefined if the Job
+ * should be created.
  */
 export function earlierRun(
   addon: Addon,

@@ -76,8 +76,8 @@ export class KeepRules {
   }
 
   /**
-   * Maps the UID of each direct or indirect owner of a claim to that claim. Pods are skipped, because their claims are
-   * ephemeral.
+   * Maps the UID of each direct or indirect owner of a claim to the description of one claim that it owns. Pods are
+   * skipped, because their claims are ephemeral.
    */
   async #findClaimOwners(inNamespace: string | undefined): Promise<Map<string, string>> {
     const owners = new Map<string, string>();

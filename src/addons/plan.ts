@@ -79,8 +79,8 @@ export function claim(addon: string, adopt: boolean, stage: number, live: TypedO
 }
 
 /**
- * Returns the configuration to apply: the manifest with the owner label, and without the server-set fields of an
- * exported object.
+ * Returns the configuration to apply: the manifest with the owner label and without its status. Of the metadata, only
+ * the name, namespace, labels, annotations and finalizers are kept, so that an exported object can be applied.
  */
 export function configurationOf(addon: string, manifest: Manifest, { namespace }: ObjectReference): Manifest {
   const { status: _status, metadata, ...content } = manifest;

@@ -1,4 +1,4 @@
-/** Deletes the objects that an add-on no longer has. */
+/** Deletes the objects that an add-on no longer has, except those that `keep.ts` protects. */
 import { ApiError } from '../api/status.ts';
 import { gone } from '../controllers/runtime/gone.ts';
 import { type ClusterObjects, resourceOf } from './cluster-objects.ts';

@@ -70,7 +70,7 @@ export async function saveAddon(
 }
 
 /**
- * Creates the Secret. An existing Secret with the same name but other data may have been tampered with; it is
+ * Creates the Secret unless it exists with the same data. One with other data may have been tampered with; it is
  * immutable, so it is deleted first.
  */
 async function replaceSecret(client: ApiClient, secret: Secret): Promise<void> {

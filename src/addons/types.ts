@@ -25,7 +25,7 @@ export interface Manifest {
   readonly [field: string]: unknown;
 }
 
-/** Why an object is not ready. */
+/** Why an object or an add-on is not ready, for example because a rollout is in progress or a write was rejected. */
 export interface Problem {
   readonly message: string;
   /** Whether the problem is unlikely to resolve without intervention. */
@@ -69,7 +69,7 @@ export interface AddonSpec {
   /** The Secret with the user's manifests. If absent, the add-on is the built-in one with this object's name. */
   readonly manifests?: { readonly secret: string; readonly sha256: string } | undefined;
   readonly options?: OptionValues | undefined;
-  /** Takes over objects that exist already. */
+  /** Whether the add-on takes over objects that exist already and belong to no other add-on. */
   readonly adopt?: boolean | undefined;
 }
 
@@ -82,8 +82,8 @@ export interface ObjectReference {
 
 export interface InventoryEntry extends ObjectReference {
   /**
-   * A digest of the manifest and of the object's version after the last apply; for Jobs, see `job-runs.ts`. Absent if
-   * the object has not been applied.
+   * A digest of the manifest and of the object's version after the last apply. Absent if the object has not been
+   * applied yet, is shared, or its last apply failed. Jobs follow other rules; see `job-runs.ts`.
    */
   readonly applied?: string | undefined;
 }
@@ -97,7 +97,10 @@ export interface AddonStatus {
   readonly message?: string | undefined;
   /** Objects that were left alone instead of being pruned or taken over, and why. */
   readonly notes?: readonly string[] | undefined;
-  /** Every object that may have been created. An entry is written before its object is created. */
+  /**
+   * The objects that the add-on's manifests list, and removed ones that still await pruning. An entry is written before
+   * its object is created.
+   */
   readonly inventory?: readonly InventoryEntry[] | undefined;
 }
 

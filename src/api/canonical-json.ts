@@ -41,7 +41,10 @@ export function canonicalJson(value: unknown, leading: readonly string[] = []): 
   return `${text}}`;
 }
 
-/** Skips the sort if the keys are already in order, as in objects parsed from canonical text. */
+/**
+ * Returns the keys in code-unit order. Skips the sort if they are already in order, as is usual in objects parsed from
+ * canonical text.
+ */
 export function sortedKeys(record: object): string[] {
   const keys = Object.keys(record);
   for (let index = 1; index < keys.length; index++)

@@ -78,8 +78,8 @@ export interface Strategy {
   /** Prepares a write to the status subresource: restores everything except the status from `old`, in place. */
   prepareForStatusUpdate?(object: KubernetesObject, old: KubernetesObject, context: StrategyContext): void;
   /**
-   * Kind-specific validation, on create and on update. On update, errors that the stored object also has are ignored.
-   * The generic request path checks the schema and ObjectMeta.
+   * Kind-specific validation, on create and on update. On an update of a built-in kind, errors that the stored object
+   * also has are ignored. The generic request path checks the schema and ObjectMeta.
    */
   validate?(object: KubernetesObject): FieldError[];
   /** Validation that applies only on create, in addition to `validate`. */
@@ -145,9 +145,13 @@ export interface ResourceDefinition extends GroupVersionResource {
   readonly createOnUpdate?: boolean | undefined;
   /** Whether a PUT must include a resourceVersion. */
   readonly needsResourceVersion?: boolean | undefined;
-  /** Whether a DELETE without a propagation policy orphans the dependents. Otherwise the default is Background. */
+  /**
+   * Whether a DELETE without a propagation policy orphans the dependents, unless the object has the
+   * `foregroundDeletion` finalizer. If unset, the object's finalizers decide, and without them the policy is
+   * Background.
+   */
   readonly orphansByDefault?: boolean | undefined;
-  /** The deprecation notice, sent as a `Warning:` header with every response for this kind. */
+  /** The deprecation notice, sent as a `Warning:` header with REST responses for this kind. */
   readonly deprecation?: string | undefined;
   /** Set for kinds that a CustomResourceDefinition declares. */
   readonly custom?: CustomKind | undefined;

@@ -2,7 +2,7 @@
 import { type GrpcStatus, grpcStatus } from '../lib/lean-grpc/status.ts';
 import type { StatusReason } from './status.ts';
 
-/** Trailing metadata of every failure: the Kubernetes `Status` as JSON in UTF-8. */
+/** The key of the trailing metadata in which an API error carries its Kubernetes `Status`, as JSON in UTF-8. */
 export const statusMetadataKey = 'kubernetes-status-bin';
 
 export const grpcCodes: Readonly<Record<StatusReason, GrpcStatus>> = {

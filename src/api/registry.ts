@@ -141,7 +141,7 @@ const builtIn: readonly ResourceDefinition[] = [
   volumeAttributesClassDefinition,
 ];
 
-/** Kinds that are disabled by default, as in Kubernetes. */
+/** Switches for API versions that are disabled by default, as in Kubernetes. */
 export interface OptionalKinds {
   /** The `v1beta1` version of MutatingAdmissionPolicy and its binding. `v1` is always served. */
   readonly mutatingAdmissionPolicies?: boolean | undefined;

@@ -1,4 +1,4 @@
-/** Deduplicates the equal parts of pods from one template, which more than halves the size of a pod cache. */
+/** Saves memory in pod caches by sharing the equal parts of similar pods, such as those from one template. */
 import { evictOldest } from '../lib/cache/evict-oldest.ts';
 import type { KubernetesObject } from './types.ts';
 
@@ -15,8 +15,8 @@ type Container = Record<string | number, unknown>;
 const models = new Map<string, KubernetesObject>();
 
 /**
- * Replaces parts of `pod` with the equal parts of a similar pod. `pod` must be freshly decoded, and must not be mutated
- * afterwards.
+ * Replaces parts of `pod` with the equal parts of a similar pod, unless `pod` is larger than `maxPodBytes`. `pod` must
+ * be freshly decoded, and must not be mutated afterwards.
  */
 export function shareWithSimilarPods(pod: KubernetesObject, encodedBytes: number): void {
   if (encodedBytes > maxPodBytes) return;

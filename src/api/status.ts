@@ -1,6 +1,6 @@
 /**
- * API errors as Kubernetes `Status` objects. Every layer above the store throws {@link ApiError}. REST and gRPC each
- * map it to the wire in one place.
+ * API errors as Kubernetes `Status` objects. Code above the store throws {@link ApiError} for a failure that the client
+ * should see, and the REST and gRPC servers convert it to their wire formats.
  */
 import type { StatusCause as CauseObject, ListMeta, Status as StatusObject } from './generated/types/meta-v1.ts';
 
@@ -80,7 +80,10 @@ export class ApiError extends Error {
     };
   }
 
-  /** Creates an error from a `Status` that a server sent. */
+  /**
+   * Creates an error from a `Status` that a server sent. A missing or unknown reason becomes InternalError, and the
+   * HTTP code is derived from the reason.
+   */
   static fromStatus(status: Status): ApiError {
     const reason = status.reason && status.reason in reasonCodes ? (status.reason as StatusReason) : 'InternalError';
     return new ApiError(reason, status.message ?? reason, status.details as ApiErrorDetails | undefined, {

@@ -117,8 +117,8 @@ export function decodeStored(bytes: Uint8Array, modRevision: Revision): Kubernet
 }
 
 /**
- * Like {@link decodeStored}, but skips `metadata.managedFields`, which take longer to parse than the rest of a small
- * object.
+ * Like {@link decodeStored}, but skips `metadata.managedFields`, which can take longer to parse than the rest of a
+ * small object.
  */
 export function decodeWithoutManagedFields(bytes: Uint8Array, modRevision: Revision): KubernetesObject {
   const stored = asBuffer(bytes);
@@ -139,7 +139,7 @@ function textWithoutManagedFields(stored: Buffer, length: number): string {
 }
 
 /**
- * Caches parsed managed fields by their text, because objects created together have the same ones and are updated
+ * Caches parsed managed fields by their text, because objects created together often have the same ones and are updated
  * together.
  */
 const knownManagedFields = new GenerationalCache<string, ManagedFieldsEntry[]>(128 * 1024);
@@ -156,7 +156,7 @@ export function decodeManagedFields(bytes: Uint8Array): ManagedFieldsEntry[] | u
   return entries;
 }
 
-/** Returns the start and end offsets of the `managedFields` member of the metadata. */
+/** Returns the start and end offsets of the `managedFields` member of the metadata, or undefined if there is none. */
 function findManagedFields(stored: Buffer): { readonly begin: number; readonly end: number } | undefined {
   let begin = stored.indexOf(metadataStart) + metadataStart.length;
   while (stored[begin] === quote) {
@@ -174,8 +174,8 @@ function endOfMember(json: Buffer, at: number): number {
 }
 
 /**
- * Finds the end of managedFields by a byte search, which is faster than scanning. Managed fields make up half of a
- * small object and rarely contain brackets. A bracket before `,"name":"` cannot be inside a string, because quotes in
+ * Finds the end of managedFields by a byte search, which is faster than scanning. Managed fields are often a large part
+ * of an object and rarely contain brackets. A bracket before `,"name":"` cannot be inside a string, because quotes in
  * strings are escaped. Returns undefined if this shortcut does not apply.
  */
 function endOfFlatList(json: Buffer, at: number): number | undefined {

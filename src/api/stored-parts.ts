@@ -60,8 +60,8 @@ function without(text: string, cuts: readonly Cut[]): string {
 }
 
 /**
- * Returns the end of the object whose first member starts at `start`. Adds a cut for each member in `names`, including
- * one comma.
+ * Returns the index of the closing brace of the object whose first member starts at `start`. Adds a cut, including one
+ * comma, for each member in `names` whose value is a list or an object.
  */
 function endOfObject(text: string, start: number, names: readonly string[], cuts: Cut[]): number {
   let depth = 1;

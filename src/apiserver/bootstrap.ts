@@ -13,7 +13,8 @@ const priorityClassKind = { apiVersion: 'scheduling.k8s.io/v1', kind: 'PriorityC
 const namespaces = ['default', 'kube-system', 'kube-public', 'kube-node-lease'];
 
 /**
- * Creates the missing objects. Called whenever a master becomes leader.
+ * Creates the missing objects, and updates Trimast's own CRDs and the default roles and bindings where needed. Called
+ * whenever a master becomes leader.
  *
  * @throws ApiError
  */

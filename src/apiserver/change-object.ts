@@ -74,7 +74,7 @@ export async function changeObject(
   return queued;
 }
 
-/** Returns undefined if every attempt conflicted. */
+/** Returns undefined if `mayTry` ends the attempts before one has completed without a conflict. */
 async function tryChange(
   core: ApiCore,
   context: RequestContext,

@@ -17,8 +17,8 @@ export interface ApiCore {
   readonly allocators: Allocators;
   readonly held: HeldObjects;
   readonly clock: Clock;
-  /** A fresh UID (RFC 4122). */
+  /** Returns a new UID (RFC 4122). */
   readonly newUid: () => string;
-  /** A number in [0, 1), for generated names and jitter. */
+  /** Returns a random number in [0, 1), for uses such as generated names and jitter. */
   readonly random: () => number;
 }

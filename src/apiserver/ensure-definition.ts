@@ -12,7 +12,10 @@ const definitions = { group: 'apiextensions.k8s.io', version: 'v1', resource: 'c
 export type Ensure = (resource: GroupVersionResource, object: TypedObject) => Promise<boolean>;
 
 export interface DefinitionSteps {
-  /** Replaces the schema of a CRD that another version of Trimast created. */
+  /**
+   * Whether to replace the `versions` of an existing CRD if the schema of its first version differs from the wanted
+   * one, for example after an upgrade.
+   */
   readonly updatesSchema: boolean;
   /** Serves the kind at once instead of waiting for the naming controller. Safe only if no name can conflict. */
   readonly establishes: boolean;

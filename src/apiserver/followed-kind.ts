@@ -10,7 +10,7 @@ export class FollowedKind<T extends TypedObject> {
   readonly #onChange: (() => void) | undefined;
   readonly #objects = new Map<string, T>();
 
-  /** `onChange` runs after every batch of changes. */
+  /** `onChange` runs after every batch of changes and after a reload, but not after the initial load. */
   constructor(store: Pick<Store, 'range' | 'watch'>, resource: GroupVersionResource, onChange?: () => void) {
     this.#store = store;
     this.#resource = resource;

@@ -5,7 +5,7 @@
 import type { KubernetesObject, TypedObject } from '../api/types.ts';
 import type { ObjectKey } from '../client/types.ts';
 
-/** Returns the cached object without `managedFields`. It may be stale. */
+/** Returns the cached object without `managedFields`, or undefined if it is not cached. It may be stale. */
 export type FindHeld = (key: ObjectKey) => TypedObject | undefined;
 
 interface Kind {

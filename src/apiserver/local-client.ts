@@ -1,6 +1,6 @@
 /**
- * The API client for in-process callers. It takes the same path as remote requests, but without sockets or response
- * serialization. Objects from `get`, `list` and `watch` are shared, so copy them before modifying.
+ * The API client for in-process callers. It calls the same ResourceApi verbs as remote requests, but skips the HTTP
+ * layer, including auditing and priority and fairness. Returned objects may be shared, so copy them before modifying.
  */
 
 import type { ResourceDefinition } from '../api/definition.ts';

@@ -1,6 +1,6 @@
 /**
- * The StorageClass `local` that new clusters start with, for volumes on the nodes' disks. Its driver is
- * src/storage/local.
+ * The StorageClass `local` and its CSIDriver, which new clusters start with, for volumes on the nodes' disks. The
+ * driver is in src/storage/local.
  */
 import type { CSIDriver, StorageClass } from '../api/generated/types/storage-v1.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';

@@ -1,4 +1,4 @@
-/** Updates `metadata.managedFields` on every write. The rules are in `src/api/managed-fields`. */
+/** Maintains `metadata.managedFields` when objects are written. The rules are in `src/api/managed-fields`. */
 import type { ResourceDefinition } from '../api/definition.ts';
 import type { ManagedFieldsEntry } from '../api/generated/types/meta-v1.ts';
 import {
@@ -104,7 +104,10 @@ const unprintable = /[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/u;
 /** Caches the last user agent, because a busy client sends many writes in a row. */
 let lastAgent = { userAgent: '', name: '' };
 
-/** Returns the part before the first slash: `kubectl/v1.35.0 (linux/amd64)` gives `kubectl`. */
+/**
+ * Returns the part before the first slash, without unprintable characters and cut to the maximum length:
+ * `kubectl/v1.35.0 (linux/amd64)` gives `kubectl`.
+ */
 function nameFromUserAgent(userAgent = ''): string {
   if (lastAgent.userAgent !== userAgent) lastAgent = { userAgent, name: printableName(userAgent) };
   return lastAgent.name;
@@ -151,8 +154,8 @@ const status = setOfPath(['f:status']);
 const cache = new WeakMap<ResourceDefinition, FieldSet>();
 
 /**
- * Returns the fields that an endpoint ignores in a write: the status for the main resource, and all but status and
- * metadata for `/status`.
+ * Returns the fields that an endpoint ignores in a write: the status for the main resource of a kind that has
+ * `/status`, and all but status and metadata for `/status` itself. The set is empty for other endpoints.
  */
 function ignoredFields(core: ApiCore, definition: ResourceDefinition, subresource: string | undefined): FieldSet {
   if (subresource === undefined) {
@@ -184,8 +187,8 @@ function ownsReplicas(definition: ResourceDefinition, managers: readonly Manager
 }
 
 /**
- * Returns the existing managers for an apply. A Scale exposes only the replicas. If they have no owner, the first apply
- * assigns them to a placeholder manager, as for any untracked object.
+ * Returns the existing managers for an apply. If the apply goes to `/scale` and the replicas have no owner, they are
+ * assigned to a placeholder manager, as the fields of an untracked object are.
  */
 export function managersBeforeApply(
   definition: ResourceDefinition,

@@ -18,8 +18,8 @@ export interface ObjectFilter {
   /** Whether the selectors have no condition other than `name`. */
   readonly nameIsAll: boolean;
   /**
-   * Whether the filter reads version-specific fields of a custom resource. It must then see objects in the served
-   * version, not the stored one.
+   * Whether the filter reads fields of a custom resource outside its metadata. These can differ between versions, so
+   * the filter must see objects in the served version, not the stored one.
    */
   readonly shown: boolean;
 }

@@ -66,7 +66,8 @@ export function stampNew(
 }
 
 /**
- * Sets the metadata of an object that replaces `old`, in place. Checks that its name, UID and resourceVersion match.
+ * Sets the metadata of an object that replaces `old`, in place. Checks that its name, namespace, UID and
+ * resourceVersion match, if it has them.
  *
  * @throws ApiError BadRequest, Conflict
  */

@@ -33,8 +33,8 @@ const maxSmallBytes = 16 * 1024;
 const largeBudgetBytes = 8 * 1024 * 1024;
 
 /**
- * Decoded objects without `managedFields`, which most readers do not need and which are larger than the rest. An entry
- * lasts as long as the store has the bytes in memory.
+ * Decoded objects without `managedFields`, which most readers do not need and which are often larger than the rest. The
+ * entry for a small value lasts as long as its bytes are in memory.
  */
 const small = new WeakMap<Uint8Array, KubernetesObject>();
 const large = new GenerationalCache<Uint8Array, KubernetesObject>(largeBudgetBytes);
@@ -61,7 +61,7 @@ interface Written {
   readonly value: Uint8Array;
   /** The decoded object, if the writer had it. */
   readonly object: KubernetesObject | undefined;
-  /** Set on the first read. */
+  /** The object without `managedFields`, once {@link decodeLean} has decoded it. */
   lean?: KubernetesObject;
 }
 
@@ -115,7 +115,7 @@ export function deletedRecord(last: KeyValue, revision: number): ObjectRecord {
   return new StoredRecord(last, revision);
 }
 
-/** The JSON that clients see. */
+/** Returns the object's JSON, including its resourceVersion if it has one. */
 export function encodeRecord(record: ObjectRecord): Uint8Array {
   return record.revision === 0 ? record.value : withResourceVersion(record.value, record.revision);
 }

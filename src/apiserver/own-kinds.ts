@@ -1,6 +1,6 @@
 /**
- * Creates the custom kinds that every cluster has (snapshots, log pipelines, volume backups), and the snapshot class
- * for local volumes in new clusters.
+ * Creates the CRDs and default roles for snapshots, log pipelines and volume backups. In a new cluster, it also creates
+ * the snapshot class for local volumes.
  */
 import type { ClusterRole } from '../api/generated/types/rbac-v1.ts';
 import { logPipelineDefinition } from '../api/log-pipelines/definition.ts';
@@ -57,8 +57,9 @@ function role(
 }
 
 /**
- * Creates the missing CRDs and roles, and updates the schemas of Trimast's own CRDs. Existing snapshot CRDs, whose
- * group belongs to Kubernetes, are left unchanged. `isNew` means that the cluster has no objects yet.
+ * Creates the missing CRDs and roles, and updates the schemas of Trimast's own CRDs. The schemas of existing snapshot
+ * CRDs, whose group belongs to Kubernetes, are left unchanged. `isNew` is true for a new cluster, which also gets the
+ * snapshot class.
  */
 export async function ensureOwnKinds(client: ApiClient, ensure: Ensure, isNew: boolean): Promise<void> {
   const ours = [logPipelineDefinition, ...volumeBackupDefinitions];

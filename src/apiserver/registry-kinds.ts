@@ -1,4 +1,7 @@
-/** The custom kinds in which the image registry stores its data, and the default roles' permissions on them. */
+/**
+ * Creates the CRDs in which the image registry stores its metadata, the default roles' permissions on them, and the
+ * ImageRegistry object.
+ */
 import type { ClusterRole } from '../api/generated/types/rbac-v1.ts';
 import { registryDefinitions } from '../api/image-registry/definitions.ts';
 import {

@@ -1,7 +1,8 @@
 /**
- * The generic path for every verb on every resource, shared by REST, gRPC, the dispatcher and in-process callers.
- * Callers are already authenticated. The steps are authorization, decoding and defaulting, admission, strategy,
- * validation, and a store transaction whose comparisons are evaluated when it is applied. Every failure is an ApiError.
+ * The verbs on stored resources, shared by REST, gRPC, the dispatcher and in-process callers. Callers are already
+ * authenticated. A typical write goes through authorization, decoding and defaulting, admission, the kind's strategy,
+ * validation, and a store transaction whose comparisons are evaluated when it is applied. Expected failures are
+ * ApiErrors.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -66,7 +67,7 @@ import { type WatchRequest, type WatchStream, watchObjects } from './verbs/watch
 
 export interface ResourceApiOptions extends OptionalKinds {
   readonly store: ObjectStore;
-  /** Defaults: the built-in kinds, authorizers and admission plugins. */
+  /** Defaults to the built-in kinds and those that CRDs define. */
   readonly registry?: KindRegistry;
   readonly schemas?: SchemaSet;
   readonly authorizer?: Authorizer;
@@ -82,7 +83,7 @@ export interface ResourceApiOptions extends OptionalKinds {
   readonly admissionConfig?: AdmissionConfig | undefined;
   /** If absent, all masters are assumed to run this version. */
   readonly upgrade?: UpgradeState | undefined;
-  /** If absent, no token is revoked. */
+  /** Used to reject revoked tokens. If absent, tokens are not checked for revocation. */
   readonly revocations?: Revocations | undefined;
   /** Authorizers that run before or after the built-in ones. */
   readonly otherAuthorizers?: OtherAuthorizers | undefined;
@@ -110,7 +111,7 @@ export class ResourceApi {
   readonly #core: ApiCore;
   readonly #webhooks: WebhookClient;
   readonly #extendTokens: boolean;
-  /** Roles and bindings. */
+  /** The RBAC roles and bindings. */
   readonly policy: RbacPolicy;
   readonly authenticator: Authenticator;
   readonly held = new HeldObjects();
@@ -204,7 +205,8 @@ export class ResourceApi {
 
   /**
    * Waits until this replica has every acknowledged write, so that a kind that another master just started serving is
-   * served here too. Gives up silently after a second, so that requests still get a response when there is no leader.
+   * served here too. Gives up silently on an error or after a second, so that requests still get a response when there
+   * is no leader.
    */
   async catchUp(): Promise<void> {
     await this.#core.store.linearizable({ timeoutMs: catchUpTimeoutMs }).catch(() => undefined);
@@ -261,7 +263,7 @@ export class ResourceApi {
   }
 
   /**
-   * Reads the parent object of a subresource. The caller must already be authorized.
+   * Reads an object without an authorization check, such as the pod of a stream. The caller must already be authorized.
    *
    * @throws ApiError NotFound
    */
@@ -403,7 +405,10 @@ export class ResourceApi {
     return patchScale(this.#core, context, target, body, options);
   }
 
-  /** @throws ApiError Conflict when the pod is assigned already, or being deleted */
+  /**
+   * @throws ApiError Conflict if the pod is already assigned, is being deleted, has scheduling gates, or does not match
+   * the Binding's UID or resourceVersion
+   */
   bind(context: RequestContext, target: NamedTarget, body: Body, options?: WriteRequestOptions): Promise<void> {
     return bindPod(this.#core, context, target, body, options);
   }

@@ -1,4 +1,4 @@
-/** Maps store errors to API errors. This is the only such mapping. */
+/** Maps store errors to API errors. */
 import { ApiError } from '../api/status.ts';
 import { StoreError } from '../store/types.ts';
 

@@ -32,8 +32,9 @@ export interface StreamingProxy {
     head: Buffer,
   ): Promise<void>;
   /**
-   * Serves an HTTP/1.1 request with `Upgrade:`. `head` holds the bytes of the upgraded protocol that arrived with the
-   * request. If it rejects with an `ApiError` before writing, the caller sends that Status as an HTTP/1.1 response.
+   * Serves exec, attach or portforward over an upgraded HTTP/1.1 connection. `head` holds the bytes of the upgraded
+   * protocol that arrived with the request. If it rejects with an `ApiError` before writing, the caller sends that
+   * Status as an HTTP/1.1 response.
    */
   handleUpgrade(
     context: RequestContext,

@@ -11,7 +11,10 @@ import type { Attributes, RequestContext } from './types.ts';
 export interface Target {
   readonly resource: GroupVersionResource;
   readonly subresource?: string | undefined;
-  /** For a namespaced kind. Absent means all namespaces. */
+  /**
+   * The namespace in the request. For a namespaced kind, absent means all namespaces. A request for a Namespace object
+   * may have its name here too.
+   */
   readonly namespace?: string | undefined;
   /** Absent for collections. */
   readonly name?: string | undefined;
@@ -21,7 +24,10 @@ export interface NamedTarget extends Target {
   readonly name: string;
 }
 
-/** @throws ApiError NotFound if the resource is not served, BadRequest for an invalid name */
+/**
+ * @throws ApiError NotFound if the resource is not served or is cluster-scoped but addressed in a namespace, BadRequest
+ * for an invalid name or namespace or a missing namespace
+ */
 export function findDefinition(core: ApiCore, target: Target): ResourceDefinition {
   const definition = core.registry.find(target.resource);
   if (!definition) throw resourceNotServed();

@@ -20,7 +20,10 @@ export interface Credential {
   /** The common name of a certificate; for a pod's token, the user name of its node. */
   readonly holder: string;
   readonly issuedMs: number;
-  /** Absent for the cluster's own certificates, whose connections outlive a renewal. */
+  /**
+   * When the credential expires, if its connections must end then. It is absent, for example, for the cluster's own
+   * certificates, whose connections outlive a renewal.
+   */
   readonly expiresMs?: number | undefined;
 }
 

@@ -93,7 +93,7 @@ async function readHead(input: ByteReader, name: string, what: 'manifest' | 'tra
   return JSON.parse(json.toString('utf8'));
 }
 
-/** Reads exact byte counts from a stream. It buffers at most one chunk plus one buffer of the source. */
+/** Reads exact byte counts from a stream. It buffers at most the requested bytes plus one buffer of the source. */
 class ByteReader {
   readonly #name: string;
   readonly #source: AsyncIterator<Uint8Array>;

@@ -1,4 +1,4 @@
-/** Whether scheduled backups work, as `trimast status` and the metrics report it. Pure. */
+/** Tells whether scheduled backups are failing or overdue, for `trimast status` and the metrics. Pure. */
 
 /** The time allowed for writing a due backup before it counts as overdue. */
 export const backupGraceMs = 15 * 60_000;

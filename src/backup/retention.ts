@@ -1,7 +1,10 @@
 import { type NamedBackup, parseBackupName } from './format.ts';
 import type { StoredBackup } from './target.ts';
 
-/** Returns the names of this cluster's backups beyond the newest `keep`, oldest first. Ignores other files. Pure. */
+/**
+ * Returns the names of this cluster's backups beyond the newest `keep`, oldest first. Age is judged by the time in the
+ * name. Other files are ignored. Pure.
+ */
 export function surplusBackups(
   stored: readonly (StoredBackup | NamedBackup)[],
   clusterId: string,

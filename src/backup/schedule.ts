@@ -36,7 +36,11 @@ export function parseSchedule(text: string): Schedule {
   return { type: 'cron', fields: schedule.fields.map(({ values, isAny }) => ({ values, any: isAny })) };
 }
 
-/** Returns the due time in Unix milliseconds. An interval counts from `lastMs`, and is due now if that is undefined. */
+/**
+ * Returns the due time in Unix milliseconds. An interval counts from `lastMs`, and is due now if that is undefined or
+ * the interval has passed. A cron schedule is due at its first match after `lastMs`, which may be in the past, or after
+ * now if `lastMs` is undefined.
+ */
 export function nextDueMs(schedule: Schedule, lastMs: number | undefined, nowMs: number): number {
   if (schedule.type === 'interval') return lastMs === undefined ? nowMs : Math.max(nowMs, lastMs + schedule.intervalMs);
   // A backup that was missed while there was no leader is still due.

@@ -6,7 +6,8 @@ export interface Injected {
   /** The affected masters and the parameters, for the timeline. */
   readonly detail: string;
   /**
-   * Whether no healthy majority is left. If undefined, the fault takes out one master, so the cluster's size decides.
+   * Whether no healthy majority is left. If undefined, the fault counts as breaking the quorum only in a cluster
+   * smaller than `mastersForFailover`.
    */
   readonly breaksQuorum?: boolean | undefined;
   heal(): Promise<void>;
@@ -17,7 +18,7 @@ export interface FaultContext {
   /** Returns undefined while there is no leader. */
   leader(): Promise<string | undefined>;
   /**
-   * Waits until the master responds and knows a leader.
+   * Waits until the master reports that it is the leader or a follower.
    * @throws Error on timeout
    */
   untilServing(master: string): Promise<void>;

@@ -25,7 +25,10 @@ export class History {
     return performance.now() - this.#startedMs;
   }
 
-  /** Performs and records an operation. A failure is recorded too, and returns undefined instead of throwing. */
+  /**
+   * Performs and records an operation. If the store throws an `OutcomeError`, records the failure and returns
+   * undefined.
+   */
   async perform(store: RegisterStore, client: string, key: string, request: Request): Promise<Reply | undefined> {
     const startMs = this.nowMs();
     try {

@@ -39,7 +39,7 @@ export class LeaderLog {
     await Promise.all(this.#running);
   }
 
-  /** The number of terms with a leader, excluding the first. */
+  /** The number of terms in which the polling saw a leader, excluding the first. */
   get elections(): number {
     return Math.max(0, new Set(this.stretches.map(({ term }) => term)).size - 1);
   }

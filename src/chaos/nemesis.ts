@@ -1,4 +1,4 @@
-/** Injects the planned faults one at a time, and always heals them, even after an error. */
+/** Injects the planned faults one at a time and heals each. If a step fails, it tries to undo every possible fault. */
 import { peerFaults } from './checks/check-freshness.ts';
 import { inject, mastersForFailover } from './faults.ts';
 import type { PlannedFault } from './plan.ts';

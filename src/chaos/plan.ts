@@ -23,7 +23,7 @@ export interface PlanOptions {
   readonly everyMs: number;
 }
 
-/** The start and end of a run have no faults, which provides a baseline. */
+/** No fault is planned for the start or the end of a run, which provides a baseline. */
 export const quietStartMs = 2_000;
 const quietEndMs = 1_000;
 

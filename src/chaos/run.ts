@@ -26,10 +26,14 @@ export interface SkippedFault {
 export interface ChaosOptions extends PlanOptions {
   readonly clients: number;
   readonly operationsPerSecond: number;
-  /** The longest allowed time without an acknowledged write. Without it, availability is measured but not checked. */
+  /**
+   * The longest allowed time without an acknowledged write, not counting faults that left no quorum. If absent,
+   * availability is measured but not checked.
+   */
   readonly maxGapMs?: number;
   /**
-   * The longest time that a watch may take to deliver an acknowledged write. If absent, watch delays are not checked.
+   * The limit on how far a watch may lag behind an acknowledged write, as `checkFreshness` measures it. If absent,
+   * watch delays are not checked.
    */
   readonly maxStaleMs?: number;
   /** Fault kinds that the caller left out because the target cannot inject them. They are listed in the report. */

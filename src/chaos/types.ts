@@ -91,7 +91,7 @@ export interface RecordedOperation extends Operation {
   readonly via: string;
   /** The revision in the reply: that of the write, or that of the value read. */
   readonly revision?: number | undefined;
-  /** For a write, the value that it writes. */
+  /** The value that a create, update or compare-and-set tries to write. */
   readonly value?: string | undefined;
   readonly endMs: number;
   /** Why the operation was refused or has an unknown outcome. */
@@ -119,7 +119,7 @@ export interface ChaosTarget {
   unavailable(kind: FaultKind): string | undefined;
   /** Returns undefined if the master does not respond. */
   state(master: string): Promise<MasterState | undefined>;
-  /** Returns the processes that exited unexpectedly. Each is reported once. */
+  /** Returns one description for each unexpected exit of a master that the target has noticed. */
   unexpectedEnds(): readonly string[];
   kill(master: string): Promise<void>;
   /** Shuts the master down gracefully and waits until it has exited. */

@@ -87,7 +87,10 @@ export class Workload {
     }
   }
 
-  /** Performs one operation. Returns false if it was refused or got no response. */
+  /**
+   * Performs one operation, or retires a key that has had its share of operations. Returns false if the operation was
+   * refused or its outcome is unknown.
+   */
   async #step(client: string, store: RegisterStore, prng: Prng, seen: Map<string, Held>): Promise<boolean> {
     const { history } = this.#options;
     const slot = prng.integer(0, keysInUse - 1);
@@ -125,7 +128,7 @@ export class Workload {
     return undefined;
   }
 
-  /** Reads the key once more, then retries its deletion until that succeeds or the workload stops. */
+  /** Reads the key once more, then repeats its deletion until the store answers it or the workload stops. */
   async #retire(client: string, store: RegisterStore, { name }: Key): Promise<void> {
     const { history } = this.#options;
     await history.perform(store, client, name, { type: 'read' });

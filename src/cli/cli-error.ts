@@ -9,7 +9,10 @@ export class CliError extends Error {
   }
 }
 
-/** Returns the messages of an error and its causes on one line. */
+/**
+ * Joins the messages of an error and its causes with colons. It keeps at most five, and skips a message that an earlier
+ * one contains.
+ */
 export function describeError(error: unknown): string {
   const parts: string[] = [];
   for (let current = error; current !== undefined && parts.length < 5; ) {

@@ -32,7 +32,7 @@ export function warnOfUnknownField(message: string): void {
   createLogger('config').warn(message);
 }
 
-/** @throws ConfigError that names the file and the field. */
+/** @throws ConfigError if the file is unreadable or invalid. The message names the file and any invalid field. */
 export function readAgentConfig(file: string): AgentConfig {
   const config = readConfig<Omit<AgentConfig, 'port'> & { port?: number }>(file, agentFields, warnOfUnknownField);
   const problem = settingsProblem(config);
@@ -40,13 +40,13 @@ export function readAgentConfig(file: string): AgentConfig {
   return { ...config, port: config.port ?? defaultAgentPort };
 }
 
-/** @throws ConfigError that names the file and the field. */
+/** @throws ConfigError if the file is unreadable or invalid. The message names the file and any invalid field. */
 export function readLoadBalancerConfig(file: string): LoadBalancerConfig {
   const mastersFile = resolve(`${file.replace(/\.json$/, '')}.masters.json`);
   return { mastersFile, ...readConfig<LoadBalancerConfig>(file, loadBalancerFields, warnOfUnknownField) };
 }
 
-/** @throws CliError (exit code 2) that names the file and the field. */
+/** @throws CliError (exit code 2) if the file is unreadable, a required field is missing, or a path is not a string */
 export function readConfigFile<T>(file: string, shape: ConfigShape): T {
   let config: Json;
   try {

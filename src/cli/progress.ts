@@ -1,7 +1,7 @@
 /** A long step is reported at most this often. */
 const reportIntervalMs = 5_000;
 
-/** Prints one line per finished step, with the time since this object was created. */
+/** Prints a command's progress. A step's line starts with the time since this object was created. */
 export class Progress {
   readonly #startedMs = performance.now();
   #printedMs = this.#startedMs;

@@ -5,8 +5,8 @@ import { createLogger } from '../lib/logger.ts';
 const intervalMs = 1_000;
 
 /**
- * Calls `changed` with the result of `read` whenever that result changes, and returns a function that stops watching. A
- * read error is logged, and the file is read again at its next change.
+ * Calls `read` after each change of the file, and `changed` if the result differs from the last one. Returns a function
+ * that stops watching. An error of the initial read is thrown; a later one is logged.
  */
 export function watchConfig<T>(file: string, read: () => T, changed: (config: T) => void): () => void {
   let last = JSON.stringify(read());

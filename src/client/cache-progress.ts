@@ -5,6 +5,7 @@ import type { Clock } from '../lib/clock.ts';
 const bookmarkRetryMs = 2;
 
 /**
+ * The result of a wait for a revision:
  * - `reached`: the cache has every change up to the revision.
  * - `unverified`: the cache is synced, but its server sends no bookmarks on demand.
  * - `failing`: the last list or watch failed, or the informer has ended.

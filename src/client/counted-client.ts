@@ -6,7 +6,7 @@ import type { ApiClient, DeleteOptions, GetOptions, ListOptions, ObjectKey, Patc
 
 type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
-/** `host` is the value of the metrics' host label. */
+/** Wraps `client` so that its calls are counted. `host` is the value of the metrics' host label. */
 export function countedClient(client: ApiClient, host: string): ApiClient {
   return new CountedClient(client, host);
 }

@@ -96,7 +96,7 @@ async function createOnStream(
       ...{ 'user-agent': userAgent, ...(token && { authorization: `Bearer ${token}` }) },
     });
     const created = await new Creating(stream, kind, objects).outcome();
-    // If every object was rejected as Unauthorized, throws that error. Nothing was created, so the request can be
+    // If every result is an Unauthorized rejection, throws that error. Nothing was created, so the request can be
     // repeated with new credentials.
     const reasons = (created ?? []).map((one): unknown => one.status === 'rejected' && one.reason);
     if (reasons.length > 0 && reasons.every((reason) => isReason(reason, 'Unauthorized'))) throw reasons[0];
@@ -117,8 +117,8 @@ class Creating {
   #status: string | undefined;
   #isKnown = true;
   /**
-   * Set when the server cannot write, for example without quorum. No more objects are sent, because each would time
-   * out.
+   * Set when the server cannot write, for example without quorum, or has stopped responding. No more objects are sent,
+   * because each would time out.
    */
   #outage: Error | undefined;
   #error: Error | undefined;
@@ -148,8 +148,9 @@ class Creating {
     const created = this.#created;
     const status = this.#status === undefined ? undefined : Number(this.#status);
     if (!this.#isKnown || status === grpcStatus.unimplemented || speaksNoHttp2(this.#error)) return undefined;
-    // If the server sent a final status or refused the stream, the objects without a response were not created.
-    // Otherwise their outcome is unknown, so they are reported as failed and are not sent again.
+    // If the server sent a final status or refused the stream, or the stream never opened, the objects without a
+    // response were not created. Otherwise their outcome is unknown, so they are reported as failed and are not sent
+    // again.
     const isTold = status !== undefined || this.#stream.rstCode === constants.NGHTTP2_REFUSED_STREAM;
     const reason = new ApiError(
       'ServiceUnavailable',

@@ -36,7 +36,7 @@ const defaultDelayMs = 500;
 const maxDelayMs = 15_000;
 /** The limit of normal events that are being delayed. Reaching it starts writing them all. */
 const maxWaiting = 20_000;
-/** The limit of concurrent writes of normal events. */
+/** The limit of concurrent single writes of delayed events. Bulk calls have their own limit. */
 const writtenAtOnce = 32;
 /**
  * For a client that supports bulk creation: the number of events per call (a few milliseconds of work), and the number
@@ -44,7 +44,7 @@ const writtenAtOnce = 32;
  */
 const bulkSize = 128;
 const bulksAtOnce = 2;
-/** The maximum length of `note` and `message`. */
+/** A longer `message` is cut to this length, which is the API's limit for `note`. */
 const maxMessageLength = 1_024;
 
 export interface EventRecorderOptions {
@@ -54,16 +54,16 @@ export interface EventRecorderOptions {
   readonly logger: Logger;
   readonly clock?: Clock | undefined;
   /**
-   * Normal events are written once none has been recorded for this many milliseconds (default 500), or after 15 s at
-   * most. The delay gives priority to the writes that follow the reported action, and merges repeats into one write.
-   * Warnings are not delayed.
+   * Normal events are written once none has been queued for this many milliseconds (default 500), or by default after
+   * 15 s at most. The delay gives priority to the writes that follow the reported action, and merges repeats into one
+   * write. Warnings are not delayed.
    */
   readonly delayMs?: number;
   /** Normal events are also delayed while this returns true, up to the same 15 s. */
   readonly isBusy?: (() => boolean) | undefined;
 }
 
-/** Events that differ in their message only. */
+/** The distinct messages that were recorded for one object, type and reason since `sinceMs`. */
 interface Similar {
   readonly sinceMs: number;
   readonly messages: string[];

@@ -35,7 +35,7 @@ interface ListBody<T> {
   items?: T[];
 }
 
-/** Yields the non-empty lines without their line endings. Throws if the stream breaks. */
+/** Yields the non-empty lines without their line endings. Throws if the stream breaks or a line is too long. */
 async function* linesOf(stream: AsyncIterable<Buffer>): AsyncIterable<string> {
   const decoder = new TextDecoder();
   let rest = '';
@@ -63,10 +63,14 @@ export function watchRequest(resource: GroupVersionResource, options: ListOption
 export interface HttpClientOptions {
   /** The program name in the User-Agent, by default `trimast`; see {@link HttpsTransport}. */
   readonly program?: string | undefined;
-  /** The timeout in milliseconds until the last byte of a response. It does not apply to watches. Default 60,000. */
+  /**
+   * The timeout in milliseconds until the last byte of a response. It does not apply to watches or `raw`. Default
+   * 60,000.
+   */
   readonly timeoutMs?: number | undefined;
   /**
-   * Wraps every request, and may delay it, retry it or throw instead. For a watch, it wraps only the opening request.
+   * Wraps every request of the client's own methods, and may delay it, retry it or throw instead. For a watch, it wraps
+   * only the opening request. Direct calls of `transport` bypass it.
    */
   readonly around?: (<T>(method: string, send: () => Promise<T>) => Promise<T>) | undefined;
 }

@@ -38,7 +38,7 @@ export interface HttpRequest {
   readonly signal?: AbortSignal | undefined;
   /** The timeout in milliseconds until the last byte of the response. It does not apply to streams. Default 60,000. */
   readonly timeoutMs?: number | undefined;
-  /** Called with the text of each `Warning` header of the response. */
+  /** Called with the text of each `Warning` header with code 299, the code that Kubernetes uses. */
   readonly onWarning?: ((text: string) => void) | undefined;
 }
 
@@ -133,7 +133,10 @@ export class HttpsTransport {
     }
   }
 
-  /** If a certificate caused the error, returns an error that says which one and why. */
+  /**
+   * If a certificate caused the error, returns an error that says which one and why. Skips the diagnosis without a
+   * configured CA, or with `serverName`.
+   */
   #explained(error: Error, { cert, key }: Credentials): Promise<Error> {
     const { server, ca, serverName } = this.access;
     const { hostname, port } = new URL(server);

@@ -1,4 +1,7 @@
-/** Provides one informer per resource, so that all control loops of a leader share one cache and one watch. */
+/**
+ * Provides shared informers, so that the control loops of a leader use one cache and one watch per resource.
+ * Metadata-only informers are separate.
+ */
 import { withoutManagedFields } from '../api/meta/without-managed-fields.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
 import type { Clock } from '../lib/clock.ts';

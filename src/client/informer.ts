@@ -41,13 +41,14 @@ export interface InformerOptions<T> {
   readonly indexers?: Readonly<Record<string, Indexer<T>>> | undefined;
   /**
    * Returns the part of an object that is cached and passed to handlers; by default all of it. It must keep the
-   * metadata, except `managedFields`, and must not modify its argument.
+   * metadata, although it may drop `managedFields`, and must not modify its argument.
    */
   readonly keep?: ((object: T) => T) | undefined;
   /** See {@link ListOptions}. */
   readonly headSuffices?: HeadSuffices | undefined;
   /**
-   * Returns objects that this process already holds. A list reuses the unchanged ones instead of decoding them again.
+   * Returns objects that this process already holds. With an in-process client, a list reuses the unchanged ones
+   * instead of decoding them again.
    */
   readonly known?: (() => readonly T[]) | undefined;
   /** How far {@link Informer.revision} may fall behind when nothing changes; see {@link ListOptions}. */
@@ -101,8 +102,8 @@ export class Informer<T extends TypedObject> {
   }
 
   /**
-   * Resolves to true once the first list is cached, or once a {@link refresh} completes. Resolves to false if the
-   * signal aborts first.
+   * Resolves to true once the first list is cached, a {@link refresh} completes, or an {@link optional} resource turns
+   * out to be absent. Resolves to false if the signal aborts first.
    */
   get synced(): Promise<boolean> {
     return this.#synced.promise;
@@ -112,7 +113,10 @@ export class Informer<T extends TypedObject> {
     return this.#hasSynced;
   }
 
-  /** The cache holds every change up to this revision. It is 0 before the first list. */
+  /**
+   * The revision of the last list, event or bookmark, or 0 while a list is needed. After an event, more events of the
+   * same revision may follow; {@link reach} waits for those too.
+   */
   get revision(): number {
     return this.#revision;
   }
@@ -154,7 +158,7 @@ export class Informer<T extends TypedObject> {
     this.#cache.addIndexer(name, indexer);
   }
 
-  /** Adds a handler, and immediately calls its `add` for every cached object. */
+  /** Adds a handler, and immediately calls its `add` for every cached object that is not quarantined. */
   addHandler(handler: InformerHandler<T>): void {
     this.#handlers.push(handler);
     if (!handler.add) return;
@@ -342,7 +346,10 @@ export class Informer<T extends TypedObject> {
     }
   }
 
-  /** Returns true if the watch has reached `untilRevision`. */
+  /**
+   * Applies watch events until the watch closes or a bookmark confirms `untilRevision`. Returns true only in the latter
+   * case.
+   */
   async #watch(signal: AbortSignal, untilRevision?: number): Promise<boolean> {
     if (signal.aborted) return false;
     const { client } = this.#options;

@@ -12,7 +12,7 @@ import { FileCredentials } from './credentials/files.ts';
 import type { CredentialSource, Credentials } from './credentials/source.ts';
 
 export interface ClusterAccess {
-  /** `https://host:port`, without a trailing slash. */
+  /** The server's URL, such as `https://host:port`, without a trailing slash. */
   readonly server: string;
   /** The CA certificates in PEM format. If absent, the default CAs of Node.js are used. */
   readonly ca?: string | undefined;

@@ -22,7 +22,7 @@ export class Liveness {
     this.#wasHeard = true;
   }
 
-  /** Calls `onDead` if the master dies before the returned function is called. */
+  /** Calls `onDead` if a probe finds the master dead before the returned function is called. */
   wait(onDead: () => void): () => void {
     this.#waiting.add(onDead);
     if (!this.#isChecking) void this.#check();

@@ -3,9 +3,9 @@
  * masters in the Service `default/kubernetes`. If it may not read that Service or cannot reach them, it uses the
  * kubeconfig's server.
  *
- * A master that is silent while another one responds counts as down, and its watches fail. A failed read is retried on
- * another master. A write is retried only if it cannot have arrived; otherwise it fails, because its outcome is
- * unknown.
+ * A master that is silent while another one responds counts as down, and its watches fail. If a master is down or
+ * unavailable, a read is retried on another. A write is retried only if it cannot have arrived; otherwise it fails,
+ * because it may have been applied.
  */
 import type { EndpointSlice } from '../api/generated/types/discovery-v1.ts';
 import { ApiError } from '../api/status.ts';
@@ -30,9 +30,9 @@ import type {
 
 /** Every master's certificate includes this name. */
 const serverName = 'kubernetes';
-/** A master that was unreachable or unavailable is skipped for this long. */
+/** A master that was unreachable or unavailable is avoided for this long. */
 const restMs = 2_000;
-/** A silent master is skipped for longer, because every request to it wastes seconds. */
+/** A silent master is avoided for longer, because every request to it wastes seconds. */
 const silentSkipMs = 15_000;
 const probeTimeoutMs = 3_000;
 const secondProbeTimeoutMs = 1_000;
@@ -184,7 +184,8 @@ export class MastersClient implements ApiClient {
   }
 
   /**
-   * Creates objects of one kind, in order, with a separate result for each. This is cheaper than individual creates.
+   * Creates objects of one kind, and returns a separate result for each, in input order. It uses a bulk stream, which
+   * is cheaper, and falls back to individual creates where that is not possible.
    */
   async createMany(resource: GroupVersionResource, objects: readonly TypedObject[]): Promise<Creation[]> {
     let stream = objects[0] && createStreamOf(resource, objects[0]);

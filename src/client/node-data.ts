@@ -40,9 +40,9 @@ export function describeLayers(count: number): string {
 
 /**
  * Returns the data of each node. An image layer with several copies is attributed to exactly one of the nodes that
- * store it, the first ready one in `nodes`, so that all the others can be removed at the same time.
+ * store it, preferably the first ready one in `nodes`, so that all the others can be removed at the same time.
  *
- * @throws ApiError if a list fails, because an unknown result must not count as empty
+ * @throws ApiError if a list fails other than with NotFound, because an unknown result must not count as empty
  */
 export async function readNodeData(client: Pick<ApiClient, 'list'>, nodes: readonly Node[]): Promise<NodeData> {
   const list = <T extends TypedObject>(resource: GroupVersionResource): Promise<readonly T[]> =>
@@ -59,7 +59,7 @@ export async function readNodeData(client: Pick<ApiClient, 'list'>, nodes: reado
   };
   for (const volume of await list<PersistentVolume>(resources.persistentVolumes)) {
     const { claimRef: claim, csi } = volume.spec ?? {};
-    // Counts only claimed volumes and CSI volumes. An unclaimed local disk holds no data.
+    // Counts only claimed volumes and CSI volumes. An unclaimed local disk is assumed to hold no data.
     if (claim || csi) add(homeOf(volume, nodes)?.node, describeDatum('volume', volume.metadata?.name, claim));
   }
   // After a restore, volumes that are newer than the backup have no PersistentVolume.

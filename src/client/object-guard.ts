@@ -6,8 +6,8 @@ import type { GroupVersionResource, TypedObject } from '../api/types.ts';
 import { keyOf } from './object-cache.ts';
 
 /**
- * The names of the control loops that treat all pods of a template alike. For these loops, the pod's workload is
- * quarantined instead of the pod.
+ * The names of the control loops that treat all pods of a template alike. For these loops, a pod that belongs to a
+ * workload is quarantined through that workload.
  */
 export const schedulerLoop = 'scheduler';
 export const handlersLoop = 'watch-handlers';

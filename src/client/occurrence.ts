@@ -2,7 +2,6 @@
 import type { Event, ObjectReference } from '../api/generated/types/core-v1.ts';
 
 export interface Occurrence {
-  /** The name of the Event. */
   readonly name: string;
   readonly involvedObject: ObjectReference;
   readonly message: string;

@@ -1,7 +1,7 @@
 /**
- * The API client interface. Leader loops use the in-process implementation (`src/apiserver/local-client.ts`); the CLI
- * and others use HTTP (`src/client/http-client.ts`). A failed request rejects with an `ApiError`, unless the caller
- * aborted it.
+ * The API client interface. A master's own loops use the in-process implementation (`src/apiserver/local-client.ts`);
+ * the CLI and others use HTTP (`src/client/http-client.ts`). A failed request rejects with an `ApiError`, unless the
+ * caller aborted it.
  */
 
 import type { Event, PodCondition } from '../api/generated/types/core-v1.ts';
@@ -20,7 +20,7 @@ export interface ObjectVersion extends ObjectKey {
 }
 
 export interface GetOptions {
-  /** If absent, the read is linearizable. `0` reads from local memory without waiting. */
+  /** If absent, the read is linearizable. With `0`, the serving master reads its own replica, which may be stale. */
   readonly resourceVersion?: string | undefined;
   /** A subresource, such as `scale`, to return instead of the object. */
   readonly subresource?: string | undefined;
@@ -31,7 +31,10 @@ export interface ListOptions {
   readonly namespace?: string | undefined;
   readonly labelSelector?: string | undefined;
   readonly fieldSelector?: string | undefined;
-  /** If absent, the read is linearizable. `0` reads from local memory without waiting. */
+  /**
+   * If absent, a list is linearizable. With `0`, the serving master lists its own replica, which may be stale. A watch
+   * starts after this revision.
+   */
   readonly resourceVersion?: string | undefined;
   /** `Exact` returns the state at exactly `resourceVersion`. If absent, the result is at least that new. */
   readonly resourceVersionMatch?: 'Exact' | undefined;
@@ -101,7 +104,7 @@ export interface ApiClient {
   get<T extends TypedObject>(resource: GroupVersionResource, key: ObjectKey, options?: GetOptions): Promise<T>;
   list<T extends TypedObject>(resource: GroupVersionResource, options?: ListOptions): Promise<ListResult<T>>;
   /**
-   * Yields events until `signal` aborts or the server closes the watch, which it does after an ERROR event. Pass the
+   * Yields events until `signal` aborts or the server closes the watch, for example after an ERROR event. Pass the
    * `resourceVersion` of the preceding list.
    */
   watch<T extends TypedObject>(resource: GroupVersionResource, options: ListOptions): AsyncIterable<WatchEvent<T>>;
@@ -151,10 +154,13 @@ export interface ApiClient {
     | undefined;
 }
 
-/** The context that a leader loop receives when this master becomes leader. `signal` stops the loop. */
+/** The context that a leader loop receives when its process becomes leader. `signal` stops the loop. */
 export interface LeaderContext {
   readonly client: ApiClient;
-  /** Returns a client that writes under a controller's name, such as `deployment-controller`. Absent in tests. */
+  /**
+   * Returns a client that writes under a controller's name, such as `deployment-controller`. If it is absent, as in
+   * tests, loops use `client`.
+   */
   readonly clientOf?: ((controller: string) => ApiClient) | undefined;
   readonly term: number;
   /** Whether the leader is busy, so that deferrable work such as writing Events should wait. Absent means not busy. */

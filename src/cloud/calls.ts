@@ -27,7 +27,7 @@ export class CloudCalls {
   readonly #timeoutMs: number;
   /** The earliest start time of the next call. */
   #nextMs = Number.NEGATIVE_INFINITY;
-  /** The number of consecutive transient failures. */
+  /** The number of transient failures since the last successful call. */
   #refusals = 0;
 
   /** Aborting `signal` cancels running calls and prevents new ones. */

@@ -67,7 +67,10 @@ interface Question {
   readonly fail: (error: unknown) => void;
 }
 
-/** Batches lookups: those made in the same event loop turn, or while a call is in flight, share the next call. */
+/**
+ * Batches lookups: those made in the same event loop turn, or while a call is in flight, share the next call, up to
+ * {@link maxNodes} per call.
+ */
 function machineFinder(machines: Machines, calls: CloudCalls): MachineFinder {
   const waiting = new Map<string, Question>();
   let isAsking = false;

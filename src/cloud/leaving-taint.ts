@@ -1,7 +1,7 @@
 import type { Taint } from '../api/generated/types/core-v1.ts';
 
 /**
- * Marks a node that is about to be removed: no pod is scheduled to it, and load balancers exclude it. Many tools
- * recognize this key.
+ * Marks a node that is about to be removed: only pods that tolerate the taint are scheduled to it, and load balancers
+ * exclude it. Many tools recognize this key.
  */
 export const leavingTaint: Taint = { key: 'ToBeDeletedByClusterAutoscaler', effect: 'NoSchedule' };

@@ -26,7 +26,7 @@ export interface Machines {
 
 export interface NodeIdentity {
   readonly name: string;
-  /** The ID that the provider assigned to the machine. Absent until the Node is initialized. */
+  /** The Node's `spec.providerID`. Usually absent until the Node is initialized. */
   readonly providerId?: string | undefined;
   readonly addresses?: readonly NodeAddress[] | undefined;
 }
@@ -107,15 +107,16 @@ export interface LoadBalancers {
    */
   readonly holdsServices?: boolean | undefined;
   /**
-   * Creates or updates the Service's load balancer. It is called again when a relevant field of the Service, its
-   * endpoints or the nodes changes, and after a failure.
+   * Creates or updates the Service's load balancer. It is called repeatedly, for example when the Service or the nodes
+   * change, while the result is pending, and after a failure.
    *
    * @throws CloudError with a message for the user
    */
   ensure(service: Service, surroundings: Surroundings, signal?: AbortSignal): Promise<LoadBalancer>;
   /**
-   * Called when the Service is deleted or is no longer a load balancer, and again after a failure. `key` is
-   * `namespace/name`.
+   * Removes the Service's load balancer, if it has one. It is called when the Service is deleted or is no longer a load
+   * balancer, and may be called repeatedly. Without `holdsServices`, it is also called for Services that this provider
+   * has never served. `key` is `namespace/name`.
    */
   release(key: string, service?: Service, signal?: AbortSignal): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** Runs all controllers together on the real API server and store. Only the kubelet is simulated. */
+/** Runs the controllers together on the real API server and store. The scheduler and the nodes are simulated. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Deployment, ReplicaSet } from '../api/generated/types/apps-v1.ts';
 import type { CronJob, Job } from '../api/generated/types/batch-v1.ts';
@@ -41,7 +41,10 @@ async function until(resource: GroupVersionResource, check: () => boolean): Prom
 const cached = <T extends TypedObject>(resource: GroupVersionResource, key: ObjectKey) =>
   watched.of<T>(resource).get(key.namespace ? `${key.namespace}/${key.name}` : key.name);
 
-/** Simulates two nodes that start pods immediately and stop deleted pods, unless the node is partitioned. */
+/**
+ * Simulates a scheduler and two nodes. Pods are bound and started immediately, and deleted pods are stopped. Nodes in
+ * `silent` do nothing.
+ */
 function playNodes(): void {
   let next = 0;
   const work = async (pod: Pod) => {
@@ -79,7 +82,8 @@ beforeEach(async () => {
   writers = new Set();
   refused = new Set();
   const manager = testApi.clientFor({ name: 'system:kube-controller-manager', groups: ['system:authenticated'] });
-  // Returns a client with only the permissions that the controller's service account has in a stock cluster.
+  // Returns a client with only the permissions that the controller has in a stock cluster, and records its creations
+  // and denied requests.
   const clientOf = (name: string): ApiClient =>
     new Proxy(name === 'tokens-controller' ? manager : testApi.clientFor(accountOf(name)), {
       get:

@@ -78,10 +78,10 @@ export interface ControllerOptions {
    * use.
    */
   readonly caPem: string;
-  /** If absent, CertificateSigningRequests are not signed. */
+  /** If absent, CertificateSigningRequests are neither approved automatically nor signed. */
   readonly certificateSigner?: CertificateSigner | undefined;
   /**
-   * Issues the tokens for Secrets of type `kubernetes.io/service-account-token`. If absent, those Secrets stay empty.
+   * Issues the tokens for Secrets of type `kubernetes.io/service-account-token`. If absent, those Secrets get no token.
    */
   readonly issueSecretToken?: IssueSecretToken | undefined;
   /** The metrics source for autoscalers. If absent, they report that metrics are unavailable. */
@@ -91,8 +91,8 @@ export interface ControllerOptions {
   /** The optional built-in kinds that are enabled. */
   readonly optionalKinds?: OptionalKinds | undefined;
   /**
-   * All resources that support list, watch and delete, for garbage collection and namespace deletion. Defaults to the
-   * built-in kinds.
+   * The resources that support list, watch and delete, for controllers such as the garbage collector. Custom resources
+   * are discovered separately. Defaults to the built-in kinds.
    */
   readonly deletableResources?: readonly DeletableResource[] | undefined;
   readonly clock?: Clock | undefined;
@@ -105,7 +105,10 @@ export interface ControllerOptions {
   readonly disabled?: readonly string[] | undefined;
 }
 
-/** Events are numerous, have no owners and expire within an hour, so they are not cached. */
+/**
+ * Resources that are not cached. Events are numerous, normally have no owners, and expire an hour after their last
+ * occurrence.
+ */
 const unwatched = new Set(['events']);
 
 const isNamespaced = ({ namespaced }: DeletableResource) => namespaced;
@@ -117,18 +120,18 @@ const noMetrics: MetricsApi = {
 
 interface Environment {
   readonly options: ControllerOptions;
-  /** All resources that the API server serves, except custom resources. */
+  /** The served resources that support list, watch and delete, except custom resources. */
   readonly served: readonly DeletableResource[];
-  /** The namespaced resources. */
+  /** The namespaced resources among `served`. */
   readonly contents: readonly DeletableResource[];
-  /** The resources that are cached. */
+  /** The resources among `served` that are cached: all except `unwatched`. */
   readonly watched: readonly DeletableResource[];
   readonly custom: CustomResources;
 }
 
 /**
- * Each controller's service account in a stock cluster, where it differs from `NAME-controller`. The controller makes
- * its requests as this account.
+ * The account as which each controller makes its requests, where it differs from `NAME-controller`. The accounts are
+ * those of a stock Kubernetes cluster.
  */
 const accounts: Readonly<Record<string, string>> = {
   'node-ipam': 'node-controller',
@@ -234,7 +237,10 @@ function together(...parts: readonly Runnable[]): Runnable {
   return { run: async () => void (await Promise.all(parts.map((part) => part.run()))) };
 }
 
-/** Creates the controller only if the resource `needed` is served. An older API server lacks the newer kinds. */
+/**
+ * Creates the controller only if the resource `needed` is served. An older API server, for example, lacks the newer
+ * kinds.
+ */
 function ifServed({ served }: Environment, needed: GroupVersionResource, create: () => Runnable): Runnable {
   const isServed = served.some(
     ({ group, version, resource }) =>
@@ -265,7 +271,10 @@ const ofOthers = new Set([
   'volume-capacity',
 ]);
 
-/** Starts all controllers, yielding to the event loop in between. They run until `context.signal` aborts. */
+/**
+ * Starts the controllers that are not disabled, yielding to the event loop in between. They run until `context.signal`
+ * aborts.
+ */
 export async function startControllers(
   context: LeaderContext,
   options: ControllerOptions,

@@ -3,7 +3,10 @@
  * both Kubernetes and Trimast names. Pure.
  */
 
-/** Maps each Trimast controller to the Kubernetes controllers that it replaces, each as `FULL_NAME [SHORT_NAME]`. */
+/**
+ * Maps each selectable Trimast controller to the Kubernetes controllers that it replaces, each as `FULL_NAME
+ * [SHORT_NAME]`.
+ */
 const theirNames: Readonly<Record<string, readonly string[]>> = {
   'service-account': [
     'serviceaccount-controller serviceaccount',
@@ -56,7 +59,10 @@ const theirNames: Readonly<Record<string, readonly string[]>> = {
 /** `*` excludes these controllers, because only clusters whose hosts join with bootstrap tokens need them. */
 const onlyByName: readonly string[] = ['bootstrap-signer', 'token-cleaner'];
 
-/** Kubernetes controllers that Trimast does not implement. */
+/**
+ * The names of kube-controller-manager controllers that a selection may contain although Trimast does not implement
+ * them.
+ */
 const notHere: readonly string[] = [
   'legacy-serviceaccount-token-cleaner-controller legacy-service-account-token-cleaner',
   'ttl-controller ttl',
@@ -69,7 +75,7 @@ const notHere: readonly string[] = [
 export interface Selection {
   /** The Trimast names of the disabled controllers. */
   readonly disabled: readonly string[];
-  /** Controllers that were explicitly named but are not implemented. */
+  /** The controllers that the selection enables by name but that are not implemented. */
   readonly missing: readonly string[];
 }
 

@@ -1,6 +1,7 @@
 /**
- * Runs all workload controllers together. Users change specs in random order, pods fail, and leaders change between any
- * two writes. After the faults stop, the cluster must match the last specs exactly and all writes must stop.
+ * Runs the Deployment, ReplicaSet, StatefulSet, DaemonSet and Job controllers together. Users change specs in random
+ * order, pods fail, and leaders change between any two writes. After the faults stop, the cluster must match the last
+ * specs exactly and all writes except Events must stop.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
@@ -94,7 +95,7 @@ async function act(client: FakeApiClient, random: Prng): Promise<void> {
   else if (kind !== 'ReplicaSet') await change({ template: templateOf(kind, image) });
 }
 
-/** Describes a pod by its workload and its container. */
+/** Describes a pod by the kind of its workload and, except for a standalone ReplicaSet, its image. */
 function rowOf(client: FakeApiClient, pod: Pod): string {
   let owner = controllerOf(pod);
   const set = owner && client.find<ReplicaSet>(resources.replicaSets, { namespace, name: owner.name });

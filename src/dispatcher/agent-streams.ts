@@ -25,7 +25,7 @@ export class AgentStreams {
     older?.fail(new DispatchError(status.ABORTED, 'the node has opened another session'));
   }
 
-  /** @returns whether the session was its node's current one */
+  /** Forgets the session, and returns whether it was its node's current one. */
   remove(session: Session): boolean {
     this.sessions.delete(session);
     if (this.#byNode.get(session.nodeName) !== session) return false;

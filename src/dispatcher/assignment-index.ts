@@ -20,7 +20,7 @@ interface NodeItems {
   readonly references: Map<Item, number>;
 }
 
-/** Called when `item` was added to, changed in or removed from the node's assignments. */
+/** Called when `item` may have been added to, changed in or removed from the node's assignments. */
 export type OnTouched = (node: string, item: Item) => void;
 
 export class AssignmentIndex {
@@ -29,7 +29,7 @@ export class AssignmentIndex {
   readonly #nodesByReference = new Map<Item, Set<string>>();
   readonly #trustItems = new Set<Item>();
 
-  /** The `trustanchors` items that any pod refers to. */
+  /** The `trustanchors` items that at least one bound pod refers to. */
   get trustItems(): ReadonlySet<Item> {
     return this.#trustItems;
   }

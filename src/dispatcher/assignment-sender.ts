@@ -33,7 +33,10 @@ export class AssignmentSender {
     this.#options = options;
   }
 
-  /** Marks the item to be sent. Nothing is sent before {@link begin}. */
+  /**
+   * Marks the item to be sent, or fails the session if more than `maxPendingItems` are pending. Nothing is sent before
+   * {@link begin}.
+   */
   touch(item: Item): void {
     this.#pending.add(item);
     if (this.#pending.size > maxPendingItems)

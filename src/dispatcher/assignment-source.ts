@@ -1,9 +1,8 @@
 /**
  * Tracks the objects assigned to each node, with one watch per resource regardless of the number of agents.
  *
- * `revision` is the revision up to which all resources have been processed. An agent that has everything up to revision
- * R may resume with the items touched after R, at any master whose log of touched items reaches back to R. Items are
- * sent in their current state, so sending one twice is harmless.
+ * An agent that has everything up to revision R may resume with the items touched after R, at any master whose log of
+ * touched items reaches back to R. Items are sent in their current state, so sending one twice is harmless.
  */
 
 import type {
@@ -45,7 +44,7 @@ export interface AssignmentSourceOptions {
   readonly signal: AbortSignal;
 }
 
-/** Returns this master's current copy of an object, which the caller must not modify. */
+/** Returns this master's current copy of an object, which the caller must not modify, or undefined if it has none. */
 export type FindObject = (resource: GroupVersionResource, key: ObjectKey) => TypedObject | undefined;
 
 export type NodeListener = () => void;
@@ -71,7 +70,7 @@ export class AssignmentSource {
   readonly #nodeListeners = new Map<string, Set<NodeListener>>();
   /** Each Node, reduced to the fields that its own agent receives. */
   readonly #ownNodes = new Map<string, Node>();
-  /** Caches the JSON of objects that are sent to many nodes. */
+  /** Caches the JSON of objects other than pods, many of which are sent to several nodes. */
   readonly #encoded = new WeakMap<TypedObject, Uint8Array>();
   readonly #shelf = new BufferArena();
   readonly #informers: readonly Informer<TypedObject>[];
@@ -163,7 +162,10 @@ export class AssignmentSource {
     this.#projections.start(this.#options.signal);
   }
 
-  /** The revision up to which all resources have been processed. 0 while any informer is listing. */
+  /**
+   * The revision up to which all informers in `#informers` have processed changes, or 0 while one of them is listing.
+   * LogPipelines and projection items are not covered.
+   */
   get revision(): number {
     this.#noteLists();
     return Math.min(...this.#informers.map((informer) => informer.revision));
@@ -202,7 +204,10 @@ export class AssignmentSource {
     return addListener(this.#listeners, node, listener);
   }
 
-  /** Calls `listener` on every change to the Node object, including changes that are not sent to agents. */
+  /**
+   * Calls `listener` whenever the Node is added or updated, including changes that are not sent to agents. A deletion
+   * does not call it.
+   */
   subscribeNode(node: string, listener: NodeListener): () => void {
     return addListener(this.#nodeListeners, node, listener);
   }
@@ -214,7 +219,9 @@ export class AssignmentSource {
   }
 
   /**
-   * Returns the items that changed for the node after `revision`, or undefined if the log does not reach back that far.
+   * Returns the items to send to an agent that resumes from `revision`: those that changed since, plus all of the
+   * node's log and projection items and the pods that use the latter. Returns undefined if an informer is listing, this
+   * master has not reached `revision`, or the log does not reach back that far.
    */
   touchedSince(node: string, revision: number): Item[] | undefined {
     if (this.revision === 0 || revision > this.#latest || revision < this.#completeAfter) return undefined;
@@ -273,7 +280,7 @@ export class AssignmentSource {
     return volume ? this.#encode(find(resources.persistentVolumes, { name: volume })) : undefined;
   }
 
-  /** Resolves once every resource is in memory. */
+  /** Resolves once every informer has finished listing. */
   async ready(signal: AbortSignal): Promise<void> {
     await Promise.all([
       this.#logPipelines.ready,

@@ -1,8 +1,8 @@
 /**
- * Ensures that an agent never receives stale assignments. An agent may come from a master that was ahead of this one,
- * and a full set that lacks a running pod would make it stop that pod. Before a session gets its assignments, the pods
- * are therefore read linearizably, and the session waits until the watch has caught up. Sessions that arrive together
- * share one read.
+ * Ensures that a session's first assignments include every pod that was committed before it began. An agent may come
+ * from a master that was ahead of this one, and a full set that lacks a running pod would make it stop that pod. Before
+ * a session gets its assignments, the pods are therefore read linearizably, and the session waits until the watch has
+ * caught up. Sessions that arrive together share one read.
  */
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import { resources } from '../api/types.ts';

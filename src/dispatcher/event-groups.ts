@@ -1,6 +1,6 @@
 /**
- * Groups the new Events of a batch that differ only in name, involved object and message, so that they can be created
- * together. Pure.
+ * Groups the new Events of a batch that differ only in name, message and the field values of their involved object, so
+ * that they can be created together. Pure.
  */
 import type { Event } from '../api/generated/types/core-v1.ts';
 import type { Occurrence } from '../client/occurrence.ts';
@@ -12,7 +12,7 @@ export interface EventGroup {
   readonly events: Event[];
 }
 
-/** Returns the groups of similar events. Omits repeated events, incomplete events and groups of one. */
+/** Returns the groups of similar events. Omits repeated events, incomplete or malformed events, and groups of one. */
 export function groupEvents(events: readonly Event[]): EventGroup[] {
   const groups = new Map<string, EventGroup>();
   for (const event of events) {

@@ -28,7 +28,7 @@ export function serveHeartbeats(parts: DispatcherParts, call: HeartbeatCall, nod
     void takeImages(images);
   });
   call.on('end', () => call.end());
-  // A broken stream needs no handling: a failed node is detected by its missing heartbeats.
+  // Only end a broken stream: a failed node is detected by its missing heartbeats.
   call.on('error', () => call.end());
   for (const event of ['end', 'cancelled', 'error', 'close']) call.on(event, () => reporter.end());
 }

@@ -23,7 +23,11 @@ export function requireNode(subject: Subject): string {
   );
 }
 
-/** @throws DispatchError PERMISSION_DENIED unless the caller is a master */
+/**
+ * Checks that the certificate belongs to a master of this cluster.
+ *
+ * @throws DispatchError PERMISSION_DENIED if it does not
+ */
 export function requireMaster(subject: Subject): void {
   if (subject.organizations.includes(identities.peersOrganization)) return;
   throw new DispatchError(status.PERMISSION_DENIED, `"${subject.commonName}" is not a master of this cluster`);

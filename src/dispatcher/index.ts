@@ -1,6 +1,7 @@
 /**
- * The master side of agent sessions: it sends assignments, and receives statuses and heartbeats. It works the same on
- * leaders and followers, and sees the cluster only through `ApiClient`s.
+ * The master side of agent sessions: it sends assignments and network state, and receives statuses and heartbeats. It
+ * works the same on leaders and followers, and reaches the cluster's objects through the clients and callbacks in
+ * `DispatcherOptions`.
  */
 
 import type { Server } from '@grpc/grpc-js';
@@ -17,11 +18,14 @@ export type { DispatcherOptions, MasterAddresses } from './options.ts';
 export type { PodToken, PodTokenRequest } from './pod-token.ts';
 
 export interface Dispatcher {
-  /** The server's credentials must require certificates of the cluster's CA. */
+  /**
+   * Adds the dispatcher's gRPC services to the server, whose credentials must require certificates of the cluster's CA.
+   */
   addTo(server: Server): void;
   /**
-   * Returns, for each node in order, the milliseconds since any reachable master last heard it, or -1 for never.
-   * The other masters are queried only about nodes that this master has not heard recently.
+   * Returns, for each node in order, the milliseconds since any reachable master last heard it, or -1 for never. The
+   * extra length of a longer heartbeat interval that the node announced is not counted. The other masters are queried
+   * only about nodes that this master has not heard recently.
    */
   lastSeen(nodes: readonly string[]): Promise<number[]>;
   /** Returns the nodes that have a session with this master. */
@@ -34,14 +38,17 @@ export interface Dispatcher {
   node(name: string): Node | undefined;
   /** Resolves to true once {@link pods} is complete, or to false if the dispatcher is closed first. */
   podsListed(): Promise<boolean>;
-  /** Returns the nodes that other nodes cannot reach now, whether or not this master can. */
+  /**
+   * Returns the nodes that most of the neighbors watching them cannot reach, or that report their own link as down,
+   * even if this master can reach them.
+   */
   cutOff(): ReadonlySet<string>;
   /**
    * Closes the agents' network streams, so that they reopen them. The default reason is that they must receive new
    * `bgp` and `encryption` options.
    */
   renewNetworkStreams(reason?: string): void;
-  /** Ends every session. The agents move to another master. */
+  /** Ends every session and network stream, and stops the dispatcher. The agents then try another master. */
   close(): void;
 }
 

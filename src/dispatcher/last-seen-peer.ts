@@ -7,14 +7,14 @@ import { peerTimeoutMs } from './limits.ts';
 export interface LastSeenPeer {
   readonly name: string;
   /**
-   * Returns the milliseconds since that master's last heartbeat from each of `nodes`, or -1 for never. Rejects on
-   * timeout.
+   * Returns the age of each of `nodes` on that master, as `LastSeen.ageMs` computes it, or -1 for a node that it has
+   * never heard. Rejects if the call fails or times out.
    */
   lastSeen(nodes: readonly string[], signal: AbortSignal): Promise<number[]>;
   close(): void;
 }
 
-/** `credentials` carry this master's certificate. */
+/** Creates a client for the master at `address`. `credentials` carry this master's certificate. */
 export function createLastSeenPeer(name: string, address: string, credentials: grpc.ChannelCredentials): LastSeenPeer {
   const client = new GrpcClient(DispatcherService, address, credentials);
   return {

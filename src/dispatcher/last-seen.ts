@@ -5,7 +5,7 @@
 import type { Clock } from '../lib/clock.ts';
 import { heartbeatIntervalMs, maxHeartbeatIntervalMs } from './limits.ts';
 
-/** The age of a node that this master has never heard from. */
+/** The age of a node of which this master has no record. */
 export const neverSeen = -1;
 
 /** The maximum number of nodes. The least recently heard is evicted first. */

@@ -1,6 +1,7 @@
 /**
  * Maintains the Leases in kube-node-lease, which clients read as node heartbeats. The master that holds a node's
- * session renews its Lease, but only while it receives heartbeats, so that a dead peer does not look alive.
+ * session renews its Lease periodically, but only while it hears from the node, so that a dead node does not look
+ * alive.
  */
 import type { Lease } from '../api/generated/types/coordination-v1.ts';
 import { isReason } from '../api/status.ts';

@@ -1,10 +1,10 @@
 /** The limits and intervals of the dispatcher. */
 
-/** The heartbeat interval sent to agents in Welcome. A node is considered dead after several missed heartbeats. */
+/** The default heartbeat interval. Large clusters use a longer one (`pace.ts`). */
 export const heartbeatIntervalMs = 2_000;
 /** The longest heartbeat interval that agents use in a large cluster (`pace.ts`). */
 export const maxHeartbeatIntervalMs = 20_000;
-/** A node counts as live if its last message is at most this old: two heartbeat intervals. */
+/** A node counts as recently heard if its age (`LastSeen.ageMs`) is at most this: two default heartbeat intervals. */
 export const heardWithinMs = 2 * heartbeatIntervalMs;
 /**
  * One Assignments message holds at most `maxChunkChanges` changes. Its objects total at most `maxChunkBytes`, unless a
@@ -14,7 +14,10 @@ export const maxChunkChanges = 100;
 export const maxChunkBytes = 256 * 1024;
 /** While this master has a backlog of changes, it waits up to this long to batch a node's changes into one message. */
 export const gatherMs = 250;
-/** The maximum number of pending items for a blocked stream. Beyond it, the stream is closed and the agent resumes. */
+/**
+ * The maximum number of items waiting to be sent on one stream. Beyond it, the stream is closed and the agent
+ * reconnects.
+ */
 export const maxPendingItems = 20_000;
 /** A stream that accepts no data for this long is closed. */
 export const stalledStreamMs = 30_000;
@@ -55,7 +58,10 @@ export const overloadSamples = 5;
 export const overloadSampleMs = 1_000;
 /** The cost of starting a session, in objects, for the queue that divides the master's work among event loop turns. */
 export const sessionStartCost = 8;
-/** With more pods than this, a new session waits for a bookmark of the pod watch instead of reading all pods. */
+/**
+ * With more pods than this, a new session waits for the pod watch to reach the store's revision, usually at its next
+ * bookmark, instead of reading all pods.
+ */
 export const maxCatchUpPods = 1_000;
 /** The maximum number of updates in one batch of statuses. */
 export const maxBatchUpdates = 5_000;
@@ -72,7 +78,10 @@ export const progressIntervalMs = 10_000;
  */
 export const leaseRenewIntervalMs = 10_000;
 export const leaseDurationSeconds = 40;
-/** A master that cannot read linearizably for this long disconnects its agents. */
+/**
+ * When the dispatcher probes the quorum itself, a master that is not busy and cannot read linearizably for this long
+ * disconnects its agents.
+ */
 export const isolationMs = 6_000;
 /**
  * The isolation timeout of a busy master. Its reads may be merely slow, and its agents would add to the load of the
@@ -97,7 +106,10 @@ export const maxTouchedNetwork = 100_000;
 export const networkReadMs = 5_000;
 /** How often a master probes nodes that their neighbors cannot reach, and the timeout of each probe. */
 export const suspicionProbeMs = 300;
-/** How long a node's report about its neighbors is valid: slightly more than two heartbeats. */
+/**
+ * How long a node's report about its neighbors or its own link is valid: slightly more than two default heartbeat
+ * intervals.
+ */
 export const reportLifeMs = 2 * heartbeatIntervalMs + 1_000;
 /** The maximum number of nodes that are tracked as possibly unreachable at a time. */
 export const maxDoubts = 1_000;

@@ -15,8 +15,8 @@ import { whenNotServed } from './not-served.ts';
 const maxGone = 1_000;
 
 /**
- * Called with the items to send to every node that has pods in `namespace`, or to all nodes if `namespace` is
- * `logSystemNamespace`.
+ * Called with the items to send to every connected node that has pods in `namespace`, or to all connected nodes if
+ * `namespace` is `logSystemNamespace`.
  */
 export type OnChanged = (namespace: string, items: readonly Item[], revision: number) => void;
 
@@ -44,7 +44,7 @@ export class LogPipelineItems {
     this.#informer.addHandler({
       add: (pipeline) => this.#changed(pipeline),
       update: (pipeline, old) => {
-        // Ignore status changes, which the agents write themselves.
+        // Ignore updates that leave the spec unchanged, such as the status changes that the agents write themselves.
         if (JSON.stringify(pipeline.spec) !== JSON.stringify(old.spec)) this.#changed(pipeline, old);
       },
       delete: (pipeline) => {
@@ -62,7 +62,10 @@ export class LogPipelineItems {
     return this.#informer.size === 0 && this.#gone.size === 0;
   }
 
-  /** Returns the items for a node with pods in these namespaces, including deleted items that it may still hold. */
+  /**
+   * Returns the items for a node with pods in these namespaces, including the remembered items of deleted pipelines,
+   * which it may still hold.
+   */
   itemsFor(namespaces: ReadonlySet<string>): Item[] {
     const pipelines = this.#informer.list();
     const everywhere = new Set(pipelines.filter(isOnEveryNode).flatMap(itemsOf));

@@ -12,8 +12,8 @@ import { type RetryOptions, retry } from './retry.ts';
 import { isJudgedLost, lacksAllocatable, mergeNodeStatus } from './status-merge.ts';
 
 /**
- * Whether the Node already matches the agent's Hello. This check avoids a flood of no-op requests when many agents
- * change masters.
+ * Whether the Node already has the labels, annotations and status in the agent's Hello, apart from heartbeat times.
+ * This check avoids a flood of no-op requests when many agents change masters.
  */
 export function isRegistered(current: Node | undefined, hello: Node): boolean {
   return current !== undefined && newLabels(current, hello) === undefined && !changesStatus(current, hello.status);
@@ -32,7 +32,11 @@ export async function registerNode(client: ApiClient, name: string, hello: Node,
   });
 }
 
-/** @throws ApiError for a permanent failure */
+/**
+ * Merges the reported status into the Node's status, and retries transient failures.
+ *
+ * @throws ApiError for a permanent failure
+ */
 export async function reportNodeStatus(
   client: ApiClient,
   name: string,
@@ -116,7 +120,10 @@ async function label(client: ApiClient, current: Node, hello: Node): Promise<Nod
   return client.patch<Node>(resources.nodes, { name: current.metadata?.name ?? '' }, 'merge', { metadata });
 }
 
-/** Returns the reported labels and annotations that are missing or different on the Node. */
+/**
+ * Returns the reported labels and annotations that are missing or different on the Node, or undefined if there are
+ * none.
+ */
 function newLabels(current: Node, hello: Node): Record<string, Record<string, string>> | undefined {
   const metadata: Record<string, Record<string, string>> = {};
   for (const field of ['labels', 'annotations'] as const) {

@@ -3,8 +3,9 @@
  *
  * When no master has heard from a node for too long, the node lifecycle controller sets its conditions to Unknown. An
  * agent that was merely paused, or whose report was overwritten by that write, does not notice and has nothing new to
- * report. The master that holds its session therefore rewrites the last report when the Node is marked lost. It never
- * does so while the node is silent, because Unknown is then correct and the stream may be half-open.
+ * report. The master that holds its session therefore rewrites the last report when the Node is marked lost, or in any
+ * other case in which `needsRestore` holds. It never does so while the node is silent, because Unknown is then correct
+ * and the stream may be half-open.
  */
 import type { Node, NodeStatus } from '../api/generated/types/core-v1.ts';
 import { ApiError, isReason } from '../api/status.ts';
@@ -34,7 +35,11 @@ export class NodeStatusKeeper {
     this.#options = options;
   }
 
-  /** @throws ApiError for a permanent failure */
+  /**
+   * Creates or updates the Node from the agent's Hello.
+   *
+   * @throws ApiError for a permanent failure
+   */
   async register(hello: Node): Promise<void> {
     const { client, nodeName, source } = this.#options;
     // Skip the write if the cached Node already matches. If the cache is stale, the outstanding watch event triggers
@@ -45,7 +50,11 @@ export class NodeStatusKeeper {
     this.check();
   }
 
-  /** @throws ApiError for a permanent failure */
+  /**
+   * Writes a reported status, and remembers it for later restores.
+   *
+   * @throws ApiError for a permanent failure, with reason `Gone` if the Node was deleted
+   */
   async report(status: NodeStatus): Promise<void> {
     const { client, nodeName } = this.#options;
     this.#reported = status;

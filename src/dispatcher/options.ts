@@ -12,11 +12,13 @@ export interface DispatcherOptions {
   /** Used for the dispatcher's own reads and for node Leases. */
   readonly systemClient: ApiClient;
   readonly find: FindObject;
-  /** Returns a client for writes on behalf of a node. */
+  /** Returns a client for requests on behalf of a node. */
   clientFor(user: UserInfo): ApiClient;
   /** Issues a token on behalf of a node. @throws ApiError */
   issueToken(user: UserInfo, request: PodTokenRequest): Promise<PodToken>;
-  /** Returns the other masters, and is called each time they are needed. The caller closes them. */
+  /**
+   * Returns clients for the other masters, and is called each time they are needed. The dispatcher does not close them.
+   */
   readonly peers?: (() => readonly LastSeenPeer[]) | undefined;
   /** The masters' addresses. Agents are notified of each change; without this option they use their configuration. */
   readonly masters?: MasterAddresses | undefined;
@@ -26,8 +28,8 @@ export interface DispatcherOptions {
    */
   readonly revocations?: RevocationSource | undefined;
   /**
-   * Whether this master is overloaded. It then batches status writes, asks agents to delay updates, and waits longer
-   * before it counts as isolated. Defaults to false.
+   * Whether this master is overloaded. It then batches status writes, asks agents to delay updates and, unless
+   * `followIsolation` is given, waits longer before it counts as isolated. Defaults to false.
    */
   readonly isBusy?: (() => boolean) | undefined;
   /** Reports when this master loses and regains its quorum. Without it, the dispatcher probes the quorum itself. */

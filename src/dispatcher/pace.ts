@@ -23,8 +23,8 @@ export interface Pace {
 }
 
 /**
- * Returns the intervals for a cluster of this size. The heartbeat interval does not grow beyond `graceMs`, so a dead
- * node is noticed within twice the grace period.
+ * Returns the intervals for a cluster of this size. The heartbeat interval starts at `heartbeatIntervalMs` and does not
+ * grow beyond `graceMs`, which bounds how late a dead node is noticed.
  */
 export function paceFor(nodes: number, graceMs: number): Pace {
   const limit = Math.floor(Math.min(graceMs, maxHeartbeatIntervalMs) / heartbeatIntervalMs);

@@ -1,4 +1,4 @@
-/** The parts of one dispatcher, and the background work that keeps them current. */
+/** Creates the components of one dispatcher, and starts their background work. */
 
 import { Throttle } from '../lib/async/throttle.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';

@@ -8,7 +8,7 @@ import { trustQueryName } from '../api/meta/pod-projections.ts';
 import { isMirrorPod, referencedNamesOf } from '../api/meta/pod-references.ts';
 import type { Item } from './items.ts';
 
-/** Lists each referenced item once, whether or not it exists. */
+/** Lists each referenced item once, whether or not it exists. For a mirror pod it lists only the RuntimeClass. */
 export function referencesOf(pod: Pod): Item[] {
   const namespace = pod.metadata?.namespace ?? '';
   const found: Item[] = [];

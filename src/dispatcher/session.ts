@@ -1,6 +1,7 @@
 /**
- * One agent's session stream: Hello, then assignments out and statuses in. Requests are handled one at a time, so a
- * node's statuses are written in arrival order, and stream back-pressure slows an agent that reports too fast.
+ * Serves one agent's session stream. After the agent's Hello, the master sends assignments and the agent sends
+ * statuses. Requests are handled one at a time, so a node's status batches are written in arrival order, and stream
+ * back-pressure slows an agent that reports too fast.
  */
 
 import type { MessageInitShape } from '@bufbuild/protobuf';
@@ -41,7 +42,7 @@ export interface SessionOptions {
   readonly logger: Logger;
   /** Called on Hello, which makes this the node's current session. */
   onHello(session: Session): void;
-  /** Called when a message from the node arrives. */
+  /** Called when a valid Hello or status batch arrives from the node. */
   onSeen(): void;
   /** Whether this master has heard from the node recently. */
   isHeard(): boolean;
@@ -114,7 +115,7 @@ export class Session {
     call.on('error', () => this.#close());
   }
 
-  /** Ends the stream with a status that says why. */
+  /** Ends the stream with the gRPC status for `error`. */
   fail(error: unknown): void {
     if (this.#abort.signal.aborted) return;
     this.#close();
@@ -129,12 +130,15 @@ export class Session {
     this.#nodeStatus.check();
   }
 
-  /** Sends an idle agent the current revision. */
+  /** Sends an idle agent the current revision, if it is newer than the last one sent. */
   progress(): void {
     this.#sender.progress();
   }
 
-  /** Sends the masters' addresses if they differ from those last sent on this session. */
+  /**
+   * Sends the masters' addresses if they are known and differ from those last sent on this session. It sends nothing
+   * before Welcome.
+   */
   tellMasters(): void {
     const addresses = [...this.#options.masters()];
     const text = addresses.join();

@@ -13,7 +13,8 @@ const lostReasons: ReadonlySet<string> = new Set(['NodeStatusUnknown', 'NodeStat
 const passingConditions: ReadonlySet<string> = new Set(['PodResizePending', 'PodResizeInProgress']);
 
 export function mergePodStatus(current: PodStatus | undefined, reported: PodStatus): PodStatus {
-  // Fields missing from a report are removed, except those that agents do not own.
+  // Fields missing from a report are removed, except `startTime`, most conditions, and the fields that other components
+  // own.
   const { qosClass, nominatedNodeName, resourceClaimStatuses, extendedResourceClaimStatus, startTime } = current ?? {};
   const kept = { qosClass, nominatedNodeName, resourceClaimStatuses, extendedResourceClaimStatus, startTime };
   const lasting = current?.conditions?.filter(({ type }) => !passingConditions.has(type));

@@ -1,7 +1,7 @@
 /**
  * Writes one agent's reports as that node's user. All updates of a batch are issued together and share Raft rounds. The
- * batch completes when every update is committed or permanently rejected, so an acknowledgement is final. Agents resend
- * all pod statuses in every new session, so unchanged ones are not written.
+ * batch completes when every update is applied or permanently rejected, so an acknowledgement is final. Agents resend
+ * all pod statuses in every new session, so a status that is known to be unchanged is not written.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Event, Node, NodeStatus, Pod, PodStatus } from '../api/generated/types/core-v1.ts';
@@ -169,8 +169,8 @@ export class StatusWriter {
   }
 
   /**
-   * Nodes may not read events, so a repeated event is patched without comparing. An agent's reports arrive in order,
-   * and their counts only grow.
+   * Creates the event, or patches its count and timestamp if it exists. Nodes may not read events, so the patch is
+   * unconditional. That is safe because an agent's batches arrive in order and its counts only grow.
    */
   async #event(event: Event): Promise<void> {
     const { client } = this.#options;
@@ -181,7 +181,7 @@ export class StatusWriter {
         refuseIfFull(error);
         if (!isReason(error, 'AlreadyExists')) throw error;
         const { count = 1, lastTimestamp } = event;
-        // A first occurrence already exists only if an earlier attempt with an unknown outcome created it.
+        // A first occurrence has nothing to patch. It usually exists because an earlier attempt or session created it.
         if (count <= 1) return;
         const { namespace, name = '' } = event.metadata ?? {};
         await client

@@ -1,7 +1,6 @@
 /**
  * Decides whether a node may keep using volumes that would move if it were lost (src/volume-lease). Any master may
- * respond, but only from a linearizable read that starts after the request arrived. Concurrent requests share one
- * quorum check.
+ * respond, but only from a linearizable read that starts after the request arrived.
  */
 import type { Node } from '../api/generated/types/core-v1.ts';
 import { isReason } from '../api/status.ts';

@@ -1,4 +1,4 @@
-/** Parses IP addresses out of DNS names: reverse names and dashed addresses. Pure. */
+/** Converts between IP addresses and their forms in DNS names: reverse names and dashed addresses. Pure. */
 import { isIPv4, isIPv6, SocketAddress } from 'node:net';
 import type { Labels } from './name.ts';
 

@@ -44,7 +44,7 @@ export class ClusterZone {
 
   /**
    * Returns undefined if the query should be forwarded: the name is neither in the cluster's zone nor the reverse name
-   * of a cluster address.
+   * of a Service, endpoint or pod address.
    */
   lookUp(labels: Labels, type: number): ZoneAnswer | undefined {
     const inside = before(labels, this.#zone);
@@ -53,7 +53,7 @@ export class ClusterZone {
     return address === undefined ? undefined : this.#reverse(address, type);
   }
 
-  /** Returns the SOA record for negative responses, which names the authority and sets the negative caching TTL. */
+  /** Returns the zone's SOA record. In a negative response it names the authority and sets the negative caching TTL. */
   soa(name?: string): DnsRecord {
     const { domain, index } = this.#options;
     const data = {
@@ -174,7 +174,10 @@ function plainService(service: Service, endpoints: () => ReadyEndpoint[], host: 
   return addressAnswer(addresses, type);
 }
 
-/** Resolves `_port._protocol`. `_protocol` alone is an empty non-terminal, so it returns NODATA. */
+/**
+ * Resolves the SRV name `_port._protocol`. `_protocol` alone returns NODATA if a named port uses that protocol (an
+ * empty non-terminal), and NXDOMAIN otherwise.
+ */
 function servicePort(
   service: Service,
   endpoints: () => ReadyEndpoint[],

@@ -1,4 +1,4 @@
-/** Table-driven tests of the Kubernetes DNS specification 1.1.0. */
+/** Tests cluster names against the Kubernetes DNS specification 1.1.0, as well as forwarding and truncation. */
 import packet from 'dns-packet';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { object, question, slice, TestCluster, type Told } from './testing/cluster.ts';

@@ -11,7 +11,10 @@ export const plainUdpBytes = 512;
 /** The maximum query size, enough for a 255-byte name and EDNS options. Longer queries are dropped. */
 export const maxQueryBytes = 1_024;
 export const maxTcpBytes = 65_535;
-/** The maximum number of records in a response for a cluster name, about as many as fit into a TCP message. */
+/**
+ * The maximum number of address records in a response for a cluster name, about as many as fit into a TCP message. An
+ * SRV response stops adding endpoints once it reaches this number.
+ */
 export const maxAnswers = 1_000;
 /** The maximum length of a CNAME chain within the cluster. */
 export const maxAliases = 8;
@@ -31,7 +34,10 @@ export const tcp = {
 } as const;
 
 export const forward = {
-  /** The maximum number of in-flight upstream queries. Further ones get SERVFAIL immediately. */
+  /**
+   * The maximum number of in-flight upstream queries. A client query that would need another one gets SERVFAIL
+   * immediately.
+   */
   maxPending: 1_000,
   /**
    * The timeout of one attempt, and the number of attempts. Together they stay below the 5 s after which clients give

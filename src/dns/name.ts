@@ -29,7 +29,10 @@ export function readName(bytes: Buffer, offset: number): ReadName | undefined {
   }
 }
 
-/** Returns the offset just past the possibly compressed name at `offset`, or undefined if it is invalid. */
+/**
+ * Returns the offset just past the possibly compressed name at `offset`, or undefined if it is cut off or malformed. A
+ * compression pointer is not followed or checked.
+ */
 export function skipName(bytes: Buffer, offset: number): number | undefined {
   let at = offset;
   while (at - offset < maxNameBytes) {

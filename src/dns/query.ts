@@ -1,6 +1,7 @@
 /**
  * Parses client queries: a header, one question, and optionally EDNS (RFC 1035, RFC 6891). Malformed queries get
- * FORMERR. Packets that are responses, too short or too long are dropped. Pure, and never throws on malformed input.
+ * FORMERR, and opcodes other than QUERY get NOTIMP. Packets that are responses, too short or too long are dropped.
+ * Pure, and never throws on malformed input.
  */
 import { maxQueryBytes, maxUdpBytes, plainUdpBytes } from './limits.ts';
 import { type Labels, readName, skipName } from './name.ts';

@@ -1,6 +1,7 @@
 /**
- * Answers queries for cluster names from the index and forwards all others. UDP responses for cluster names with at
- * most one answer record are cached in encoded form for trusted sources, until an object other than a pod changes.
+ * Answers queries for cluster names from the index and forwards other names. ANY queries get a minimal answer and are
+ * never forwarded. Most UDP responses to trusted sources for cluster names with at most one answer record are cached in
+ * encoded form, until an object other than a pod changes.
  */
 
 import packet from 'dns-packet';
@@ -18,7 +19,7 @@ export interface ResolverOptions {
   readonly index: ServiceIndex;
   readonly zone: ClusterZone;
   readonly forwarder: Pick<Forwarder, 'answer'>;
-  /** Returns a number in [0, 1), used to rotate the order of addresses. */
+  /** Returns a number in [0, 1), used to rotate the order of answer records. */
   readonly random: () => number;
 }
 
@@ -34,7 +35,10 @@ export interface Transport {
   readonly trusted: boolean;
 }
 
-/** The EDNS UDP size for upstream queries. It avoids IP fragmentation on almost all networks (dnsflagday.net/2020). */
+/**
+ * The EDNS UDP size for upstream queries of CNAME targets. It avoids IP fragmentation on almost all networks
+ * (dnsflagday.net/2020).
+ */
 const outsideUdpBytes = 1_232;
 
 interface OutsideAnswer {

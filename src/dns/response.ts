@@ -1,7 +1,8 @@
 /**
  * Encodes responses. The question is echoed byte for byte, because resolvers check its case to detect spoofing.
  * Repeated owner names use compression pointers (RFC 1035, section 4.1.4). An oversized response is truncated at a
- * record boundary and gets the TC flag. dns-packet encodes the record data.
+ * record boundary, and gets the TC flag unless only additional records were dropped. dns-packet encodes the record
+ * data.
  */
 import packet from 'dns-packet';
 import { maxTcpBytes, maxUdpBytes } from './limits.ts';
@@ -107,14 +108,17 @@ export function encodeAnswer(query: Query, answer: Answer, maxBytes: number): Bu
   return Buffer.from(scratch.subarray(0, at));
 }
 
-/** Encodes a response with only the question and a code. `truncated` makes the client retry over TCP. */
+/**
+ * Encodes a response with the question and a code, but no records other than OPT. `truncated` makes the client retry
+ * over TCP.
+ */
 export function encodeEmpty(query: Query, rcode: number, truncated = false): Buffer {
   const bytes = encodeAnswer(query, { rcode, authoritative: false, answers: [] }, maxUdpBytes);
   if (truncated) bytes.writeUInt16BE(bytes.readUInt16BE(2) | flag.truncated, 2);
   return bytes;
 }
 
-/** Encodes a header-only response with the query's ID, for a query that could not be parsed. */
+/** Encodes a header-only response with the query's ID, for a query that is malformed or has an unsupported opcode. */
 export function encodeRefusal(bytes: Buffer, rcode: number): Buffer {
   const opcode = bytes.readUInt16BE(2) & 0x7800;
   writeHeader(bytes.readUInt16BE(0), flag.response | opcode | (rcode & 0xf), [0, 0, 0, 0]);

@@ -1,4 +1,7 @@
-/** Tests over real UDP and TCP sockets, with upstream servers that respond, stay silent or send forged responses. */
+/**
+ * Tests the DNS server and forwarder over real UDP and TCP sockets, and the response cache. The fake upstream servers
+ * respond, stay silent or send forged responses.
+ */
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { connect, createServer } from 'node:net';
 import packet, { type Packet, type RecordType } from 'dns-packet';
@@ -19,7 +22,10 @@ afterEach(async () => {
 
 const name = 'web.default.svc.cluster.local';
 
-/** Starts an upstream server that responds with the result of `answer`. */
+/**
+ * Starts a fake upstream server. `answer` returns the response's content, `silence` for no response, or `lie` for one
+ * with the wrong ID.
+ */
 async function upstream(
   answer: (name: string, type: string) => Partial<Packet> | 'silence' | 'lie',
   address = '127.0.0.1',

@@ -12,7 +12,10 @@ const receiveBufferBytes = 4 * 1024 * 1024;
 
 export interface DnsServerOptions {
   readonly resolver: Resolver;
-  /** Whether a source address cannot be spoofed, which holds for this node's pods and its own addresses. */
+  /**
+   * Whether a source address is trusted not to be spoofed, such as that of a pod on this node. Other sources get
+   * smaller UDP responses.
+   */
   readonly isTrusted: (address: string) => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -109,7 +112,10 @@ export class DnsServer {
     return this.#connectionCount;
   }
 
-  /** Reads pipelined queries, which may be answered in any order. Reading pauses while too many are pending. */
+  /**
+   * Reads pipelined queries, which may be answered in any order. Reading pauses while too many are pending or the write
+   * buffer is full.
+   */
   #read(socket: Socket): void {
     let buffered: Buffer = Buffer.alloc(0);
     let pending = 0;
@@ -130,7 +136,7 @@ export class DnsServer {
             pending--;
             this.#count('tcp', response);
             if (response && !socket.destroyed) socket.write(framed(response));
-            // Close a connection that sends something other than a query.
+            // Close the connection if the resolver dropped the message, for example because it is a response.
             if (!response) socket.destroy();
             take();
           },

@@ -1,4 +1,4 @@
-/** Runs every check over the members' reports. Pure. */
+/** Runs the host and network checks over the members' reports, and reports measurements that failed. Pure. */
 import { checkBackups } from './checks/backups.ts';
 import { checkCertificates } from './checks/certificates.ts';
 import { checkClocks } from './checks/clocks.ts';

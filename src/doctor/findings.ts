@@ -13,7 +13,8 @@ export const label = ({ role, name }: Pick<Member, 'role' | 'name'>): string => 
 
 export function renderFinding({ check, severity, message, remedy }: Finding): string {
   const head = `${severity.padEnd(9)}${check.padEnd(14)}`;
-  // Replaces control characters with spaces, because parts of the text come from other hosts.
+  // Replaces control characters with spaces, because parts of the text come from other hosts and could contain terminal
+  // escape sequences.
   const line = (text: string) => text.replace(/\p{Cc}+/gu, ' ');
   return head + line(message) + (remedy === undefined ? '' : `\n${' '.repeat(head.length)}Remedy: ${line(remedy)}`);
 }

@@ -19,8 +19,8 @@ export async function probePath(target: Target, timeoutMs = defaultTimeoutMs): P
   const { host, port, tunnelAddress } = target;
   const send = (bytes: number) => sendRecord(tunnelAddress ?? host, port, bytes, timeoutMs);
   const small = await send(smallPacketBytes);
-  // A refused connection counts as success: nothing listens at a tunnel's address, so the refusal itself came through
-  // the tunnel.
+  // A refused connection counts as success: the probed port is not open on the tunnel's address, so the refusal itself
+  // came through the tunnel.
   if (tunnelAddress !== undefined && small.error === 'ECONNREFUSED') return target;
   if (small.error !== undefined || (await send(largePacketBytes)).error === undefined) return { ...target, ...small };
   // Probes the common MTUs, and the small and large sizes again in case the server had only paused.

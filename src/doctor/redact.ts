@@ -1,4 +1,7 @@
-/** Removes credentials from the text of a support bundle, by their form and by the name of their field. Pure. */
+/**
+ * Removes recognizable credentials from the text of a support bundle, by their form and by the name of their field.
+ * Pure.
+ */
 
 const hidden = 'REDACTED';
 const secretName =

@@ -1,5 +1,6 @@
 /**
- * Each master and agent measures its own host and its paths to the others. The command evaluates all reports together.
+ * The types of `trimast doctor`. Each master and agent measures its own host and its paths to other members, and the
+ * command evaluates all reports together.
  */
 import type { FirewallStatus } from '../network/firewall/types.ts';
 import type { EncryptionStatus } from '../network/wireguard/status.ts';
@@ -29,7 +30,7 @@ export interface Member {
   readonly address: string;
 }
 
-/** A TLS port of another member. */
+/** A probe target: a TLS port of another member, or the tunnel to that member. */
 export interface Target {
   readonly host: string;
   readonly port: number;
@@ -43,7 +44,9 @@ export interface PathProbe extends Target {
   /** `timeout`, `silent` (connected, but no answer), or an error code such as `ECONNREFUSED`. */
   readonly error?: string;
   readonly roundTripMs?: number;
-  /** The largest packet size that arrived. Present only when small packets arrive and large ones do not. */
+  /**
+   * The largest probed packet size that got a response. Present only when small packets arrive and large ones do not.
+   */
   readonly largestPacketBytes?: number;
 }
 
@@ -73,7 +76,10 @@ export interface BackupFacts {
   readonly warning?: string | undefined;
 }
 
-/** Sent as JSON between versions: a part may be absent, and fields are only ever added. It holds no secrets. */
+/**
+ * One member's measurements. It is sent as JSON between different versions, so any optional part may be absent, and
+ * fields may be added but never removed. It must hold no secrets.
+ */
 export interface HostReport extends Member {
   readonly disk?: DiskFacts | undefined;
   readonly firewall?: FirewallStatus | undefined;
@@ -82,7 +88,7 @@ export interface HostReport extends Member {
   readonly backups?: BackupFacts | undefined;
   readonly paths?: readonly PathProbe[] | undefined;
   readonly link?: { readonly name: string; readonly mtu: number } | undefined;
-  /** Why a measurement failed. */
+  /** The error message of each measurement that failed or timed out, by check. */
   readonly errors: Readonly<Partial<Record<Finding['check'], string>>>;
   /** The times of the request and the response, by the member's wall clock. */
   readonly askedAtMs: number;

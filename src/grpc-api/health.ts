@@ -5,7 +5,7 @@ import { addService } from '../lib/grpc/service.ts';
 
 /** How often readiness is polled. */
 const refreshIntervalMs = 500;
-/** The limit on health watches per server. Further ones get RESOURCE_EXHAUSTED. */
+/** The limit on health watches of known services, per server. At the limit, any new watch gets RESOURCE_EXHAUSTED. */
 const maxWatches = 1_000;
 
 export interface HealthService {
@@ -15,7 +15,10 @@ export interface HealthService {
   stop(): void;
 }
 
-/** Each named service, and the server as a whole (the empty name), is SERVING while `ready()`. */
+/**
+ * Adds the health service. Each named service, and the server as a whole (the empty name), is SERVING if `ready()` was
+ * true at the last poll, until `stop` is called.
+ */
 export function addHealthService(
   server: grpc.Server,
   serviceNames: readonly string[],

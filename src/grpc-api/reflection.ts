@@ -1,4 +1,4 @@
-/** Server reflection (grpc.reflection.v1 and v1alpha) of a grpc-js server. */
+/** Adds server reflection (grpc.reflection.v1 and v1alpha) to a grpc-js server. */
 import type { DescService, MessageInitShape } from '@bufbuild/protobuf';
 import type * as grpc from '@grpc/grpc-js';
 import { Health } from '../gen/grpc/health/v1/health_pb.ts';

@@ -355,7 +355,7 @@ async function raw<T>(use: (client: grpc.Client) => Promise<T>): Promise<T> {
   }
 }
 const same = (bytes: Buffer) => bytes;
-/** A message whose only field is a string. */
+/** Encodes a protobuf message whose only field is a short ASCII string. */
 const stringField = (field: number, value: string) =>
   Buffer.concat([Buffer.from([(field << 3) | 2, value.length]), Buffer.from(value)]);
 

@@ -1,6 +1,6 @@
 /**
- * Streams a watch. It takes the next event only after the client has accepted the previous one, so the API server ends
- * the watch of a slow client.
+ * Streams a watch. It takes the next event only when the gRPC stream can accept more, so a slow client falls behind in
+ * the API server, which may end its watch.
  */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { ApiError } from '../api/status.ts';
@@ -19,9 +19,10 @@ const eventTypes = {
 type Write = (response: MessageInitShape<typeof WatchResponseSchema>) => Promise<void>;
 
 /**
- * Resolves when the signal aborts or the watch ends.
+ * Without a resource version, it first sends the existing objects and a bookmark. Resolves when the signal aborts or
+ * the watch ends.
  *
- * @throws ApiError from an ERROR event. `Expired` means that the client must list again.
+ * @throws ApiError if the list or the watch fails. `Expired` means that the client must list again.
  */
 export async function streamWatch(
   client: ApiClient,

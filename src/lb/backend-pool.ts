@@ -13,7 +13,10 @@ import { Silence } from './silence.ts';
 
 const defaultCheckTimeoutMs = 500;
 const defaultCheckIntervalMs = 200;
-/** A backend that is silent or unready for this long loses its connections, if another backend can take them. */
+/**
+ * A backend that is silent or unready for this long loses its connections, if another backend is stable enough to take
+ * them.
+ */
 const defaultUnresponsiveMs = 5_000;
 
 export interface Backend extends HostAndPort {
@@ -23,9 +26,9 @@ export interface Backend extends HostAndPort {
   readonly silence: Silence;
   /** The last time at which the backend had been silent for at least half of `unresponsiveMs`. */
   silentAtMs?: number;
-  /** The time since which every health check response has been "not ready". */
+  /** The time of the first "not ready" response since the backend was last ready. */
   unreadySinceMs?: number | undefined;
-  /** The time since which the backend has been continuously ready. */
+  /** The time of the first "ready" response since the backend was added or last ejected. Undefined until then. */
   readySinceMs?: number | undefined;
   lifeline?: LifelineWatch;
   stopCheck?: () => void;
@@ -148,7 +151,7 @@ export class BackendPool {
 
   /**
    * Ejects the backend, and closes its connections if it stays unready while another backend is ready. Such a master is
-   * probably partitioned, and older versions of Trimast keep their watches open in that state.
+   * probably partitioned, and one that runs an older version of Trimast keeps its watches open in that state.
    */
   #onUnready(backend: Backend, { reason }: Health): void {
     this.eject(backend, reason);
@@ -156,8 +159,8 @@ export class BackendPool {
     const nowMs = performance.now();
     backend.unreadySinceMs ??= nowMs;
     if (nowMs - backend.unreadySinceMs < this.#unresponsiveMs) return;
-    // Another backend must have been ready for a while. After a loss of quorum, the masters become ready within moments
-    // of each other, and no client needs to move.
+    // Another backend must have been ready for a while. When a lost quorum returns, the masters become ready within
+    // moments of each other, and no client needs to move.
     const isSteady = ({ readySinceMs = nowMs }: Backend) => nowMs - readySinceMs >= this.#unresponsiveMs / 2;
     this.#moveClients(backend, isSteady, 'backend not ready; connections closed');
   }

@@ -35,8 +35,8 @@ export class Balancer {
   }
 
   /**
-   * Replaces the set of backends. New ones start as unhealthy, and removed ones get no new connections. `spare` names
-   * the backends that serve only as a fallback.
+   * Replaces the set of backends. New ones start as unhealthy, and removed ones get no new connections. The backends in
+   * `spare` rank after others of the same health and speed.
    */
   setNames(names: readonly string[], spare: ReadonlySet<string> = new Set()): void {
     for (const name of this.#entries.keys()) if (!names.includes(name)) this.#entries.delete(name);

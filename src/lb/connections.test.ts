@@ -15,7 +15,7 @@ async function listen(onConnection: (socket: Socket) => void): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** Starts a proxy to a backend whose responses the test writes by hand. */
+/** Starts a backend whose responses the test writes by hand, and a proxy to it that tracks its connections. */
 async function start() {
   const conversations = new Connections();
   const backends: Socket[] = [];

@@ -1,19 +1,22 @@
 /**
  * Tracks the load balancer's connections for graceful shutdown. The load balancer does not parse requests, so it
- * assumes that a response is pending if the client sent data last.
+ * assumes that a response is pending if the client sent data last, or the backend has sent nothing yet.
  */
 import type { Socket } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 
-/** Pauses within a response rarely last longer than this. */
+/**
+ * The idle time that `finish` requires at first before it closes a connection. Pauses within a response rarely last
+ * longer.
+ */
 const longestQuietMs = 20;
 const shortestQuietMs = 2;
 
 interface Conversation {
   backend?: Socket;
-  /** Whether the client has sent data since the backend last did. */
+  /** Whether a response is assumed to be pending: the client sent data last, or the backend has sent none yet. */
   isAwaited: boolean;
-  /** The last time at which either side sent data. */
+  /** The last time at which either side sent data, or else the time at which the client connected. */
   heardAtMs: number;
 }
 

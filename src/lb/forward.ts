@@ -7,7 +7,10 @@ import type { Backend, BackendPool } from './backend-pool.ts';
 import type { Connections } from './connections.ts';
 
 const connectTimeoutMs = 1_000;
-/** The most data that is recorded for replay to another backend. A TLS client sends less before its first response. */
+/**
+ * The most client data that is recorded for replay to another backend. A TLS client normally sends far less before the
+ * server's first response.
+ */
 const maxGreetingBytes = 64 * 1024;
 const keepAliveMs = 10_000;
 

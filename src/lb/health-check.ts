@@ -1,6 +1,6 @@
 /**
- * Polls one backend's `/readyz` over a persistent TLS connection. The connection closes when the backend shuts down or
- * dies, which triggers the next check immediately instead of at the next interval.
+ * Polls one backend's `/readyz` over a persistent TLS connection. If the connection to a ready backend closes, as when
+ * it shuts down or dies, the next check runs almost at once instead of at the next interval.
  */
 import { Agent, request } from 'node:https';
 import type { Socket } from 'node:net';
@@ -32,7 +32,7 @@ export interface HealthCheckOptions {
   readonly onResult: (health: Health) => void;
 }
 
-/** The delay before an early check, so that a backend that closes every connection at once causes no busy loop. */
+/** The delay before an early check. It prevents a busy loop if a backend closes every connection immediately. */
 const minimumPauseMs = 20;
 /**
  * A check is abandoned only after this many timeouts, because a new TLS connection would cost a slow backend more work

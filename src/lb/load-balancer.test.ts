@@ -15,7 +15,7 @@ import { PkiDirectory } from '../pki/pki-directory.ts';
 import { type LoadBalancer, startLoadBalancer } from './load-balancer.ts';
 import { parseAddress } from './parse-address.ts';
 
-/** A first connection takes a while on a busy machine. */
+/** A generous timeout, because a first connection takes a while on a busy machine. */
 const patienceMs = 10_000;
 
 interface Master {

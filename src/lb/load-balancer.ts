@@ -39,7 +39,7 @@ export interface LoadBalancer {
   setBackends(backends: LoadBalancerConfig['backends']): void;
   /**
    * Stops listening at once, and closes each connection after its pending response. Resolves when all are closed, or
-   * after a timeout.
+   * after a timeout, which leaves the rest open until `close`.
    */
   finish(): Promise<void>;
   /** Stops listening and closes every connection. */

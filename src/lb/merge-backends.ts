@@ -1,10 +1,13 @@
-/** Merges the discovered masters with the configured backends, which become spares. Pure. */
+/**
+ * Merges the discovered masters with the configured backends. Once any master is discovered, configured backends with
+ * other addresses become spares. Pure.
+ */
 import type { NamedMaster } from '../lib/cluster-protocol/masters-header.ts';
 
 export interface Target extends NamedMaster {
   /**
-   * A spare gets connections only while no other backend is ready and responsive. It is a master's old or alternative
-   * address, or a removed master.
+   * A spare gets connections only if no other backend is ready and responsive, or the others have failed for this
+   * client. It is a configured address that is not in the discovered list, such as a master's old address.
    */
   readonly spare: boolean;
 }

@@ -1,6 +1,9 @@
 /** An injectable clock, so that tests and the simulator control time. */
 export interface Clock {
-  /** Wall clock, milliseconds since 1970. For timestamps that people read, never for durations. */
+  /**
+   * Wall-clock milliseconds since 1970. Use it for timestamps and for comparisons with them. It can jump, so measure
+   * durations with `monotonicMs`.
+   */
   nowMs(): number;
   /** Monotonic milliseconds since an arbitrary point. For durations and deadlines. */
   monotonicMs(): number;
@@ -17,7 +20,7 @@ export const systemClock: Clock = {
   },
 };
 
-/** The clocks of healthy machines differ by less than this. */
+/** The largest clock difference that is assumed between healthy machines. */
 const maxSkewMs = 60_000;
 
 /**
@@ -28,7 +31,7 @@ export function isFromFuture(recordedMs: number, nowMs: number): boolean {
   return recordedMs > nowMs + maxSkewMs;
 }
 
-/** A clock that moves only through `advance`. Timers fire in order of their deadline. */
+/** A clock for tests, whose time passes only through `advance`. Timers fire in order of their deadline. */
 export class ManualClock implements Clock {
   /** Added to the wall clock only, to simulate a wrong system time. */
   wallOffsetMs = 0;

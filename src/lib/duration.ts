@@ -16,7 +16,7 @@ const partPattern = /(\d*)(?:\.(\d*))?(ns|us|µs|μs|ms|s|m|h|d)/y;
 const maxFractionDigits = 18;
 
 export interface DurationSyntax {
-  /** Also accept `d` for 24 hours. Trimast's own flags and settings allow this unit; Kubernetes API fields do not. */
+  /** Also accept `d` for 24 hours. Some of Trimast's own flags and settings allow this unit; Go's syntax does not. */
   readonly days?: boolean;
 }
 

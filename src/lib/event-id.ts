@@ -1,6 +1,7 @@
 /**
- * Generates Event name suffixes as Kubernetes does: nanoseconds since 1970 in hexadecimal, strictly increasing. Event
- * timestamps have only second precision, but lists are sorted by name, so events of one second keep their order.
+ * Generates Event name suffixes in Kubernetes' format: nanoseconds since 1970 in hexadecimal. Event timestamps have
+ * only second precision, but lists are sorted by name, so strictly increasing suffixes keep an object's events in
+ * order.
  */
 export class EventIds {
   #lastNs = 0n;

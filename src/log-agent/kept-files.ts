@@ -22,7 +22,7 @@ export interface KeptFilesOptions {
   readonly node: string;
   /** The disk limit for rotated files that are kept because they are unsent, plus the logs of deleted pods. */
   readonly maxKeptBytes: number;
-  /** The minimum time to keep the logs of deleted pods. */
+  /** The minimum time to keep the logs of deleted pods, unless the limits on disk use, age or number are exceeded. */
   readonly removedPodLogMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -41,7 +41,7 @@ export interface KeptFilesOptions {
 interface Kept {
   readonly sizeBytes: number;
   readonly sinceMs: number;
-  /** Deletes it and records the unsent lines as a gap. */
+  /** Deletes the file or pod log, and records its unsent lines as a gap. */
   readonly delete: () => Promise<void>;
 }
 
@@ -59,8 +59,8 @@ export class KeptFiles {
   }
 
   /**
-   * Whether every pipeline has sent the file's current content. False while the list of pipelines is unknown, unless no
-   * positions are saved.
+   * Whether every pipeline that reads the file has sent its current content. While the list of pipelines is unknown, it
+   * is false if any positions are saved.
    */
   async isSent(path: string): Promise<boolean> {
     const { positions, isKnown } = this.#options;
@@ -172,7 +172,7 @@ export class KeptFiles {
     }
   }
 
-  /** Pipelines that have not sent all of a file. */
+  /** Returns the pipelines that read the file and have not sent all of it. */
   async #missing(path: string): Promise<RunningPipeline[]> {
     const { positions, pipelines, containers } = this.#options;
     // A file is compressed only after it has been sent.

@@ -44,7 +44,7 @@ export interface LogAgentOptions {
   readonly dataDir: string;
   /** The disk limit for rotated files that are kept because they are unsent, plus the logs of deleted pods. */
   readonly maxKeptBytes: number;
-  /** The minimum time to keep the logs of deleted pods. */
+  /** The minimum time to keep the logs of deleted pods, unless the limits on disk use, age or number are exceeded. */
   readonly removedPodLogMs: number;
   /** The log files of Trimast's own processes on this machine. */
   readonly memberLogs?: readonly string[];
@@ -52,7 +52,10 @@ export interface LogAgentOptions {
   podOf(uid: string): LoggedPod | undefined;
   /** @throws Error if the output's settings are invalid */
   createOutput(pipeline: LogPipeline): LogOutput;
-  /** Called when a pipeline's state changes. `problem` is undefined while it delivers. */
+  /**
+   * Reports a pipeline's state, such as the outcome of sending or a failure to start. `problem` is undefined while it
+   * delivers.
+   */
   onState(pipeline: LogPipeline, problem: string | undefined): void;
   /** Called when a pipeline's total of dropped events grows, and when a pipeline with a nonzero total starts. */
   onDropped?(pipeline: LogPipeline, total: DropTotal): void;
@@ -222,7 +225,7 @@ export class LogAgent {
     }
   }
 
-  /** Call this when a container may have started, or the pod's labels have changed. */
+  /** Call this when a container may have started, or the pod's metadata has changed. */
   async podChanged(uid: string): Promise<void> {
     await this.#started;
     const pod = this.#options.podOf(uid);

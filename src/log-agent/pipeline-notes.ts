@@ -44,7 +44,10 @@ export class PipelineNotes {
     return total;
   }
 
-  /** Whether the file matches a pattern that the pipeline was already following before the file was found. */
+  /**
+   * Whether the file matches a pattern that `setNodeFiles` has already recorded for the pipeline. A file that is first
+   * found under such a pattern counts as newly created.
+   */
   isNewFile(name: string, file: string): boolean {
     return (this.#get<string[]>(name, 'patterns') ?? []).some((pattern) => matchesPattern(pattern, file));
   }

@@ -1,6 +1,7 @@
 /**
- * Reports in each LogPipeline's status whether it delivers. All nodes share that status, which lists the failing nodes.
- * A node writes it only when its own problem changes, when it has dropped events, or when the status is still empty.
+ * Reports in each LogPipeline's status whether it delivers. All nodes share that status, which lists failing nodes. A
+ * node writes it only if its own problem or its count of dropped events differs from the status, or if the status is
+ * still empty.
  */
 
 import {
@@ -18,7 +19,7 @@ import { metrics } from '../lib/metrics/registry.ts';
 import type { DropTotal } from './pipeline-notes.ts';
 import { nameOf } from './running-pipeline.ts';
 
-/** A problem that clears within this time is not reported. */
+/** The delay before a status write, so that a problem that clears at once is usually not reported. */
 const settleMs = 3_000;
 const maxRetryMs = 60_000;
 const maxProblems = 20;
@@ -49,7 +50,7 @@ export interface PipelineStatusesOptions {
 interface Known {
   pipeline: LogPipeline;
   problem: string | undefined;
-  /** The state that this node last wrote to the status; absent before the first write. */
+  /** The state that this process last wrote to the status or found there; absent until then. */
   written?: { readonly problem: string | undefined; readonly drops: DropTotal | undefined };
   cancelTimer: (() => void) | undefined;
   failures: number;
@@ -166,7 +167,7 @@ function dropsWith(old: LogPipelineDrops | undefined, node: string, total: DropT
   const shares = old?.nodes ?? [];
   const recorded = shares.find((share) => share.node === node)?.events ?? 0;
   if (old && recorded === total.events) return old;
-  // A smaller total means that a new machine has taken over the node's name.
+  // A smaller total means that the node's count has restarted, for example on a new machine with the same name.
   const added = total.events > recorded ? total.events - recorded : total.events;
   const nodes = [...shares.filter((share) => share.node !== node), { node, events: total.events }];
   const reason = total.reason.slice(0, maxMessageLength);

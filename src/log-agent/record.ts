@@ -1,6 +1,6 @@
 /** The record that is sent to a receiver: one event of a container, the node or the cluster, with its source. */
 
-/** The origin of events. All events of a source share one object, so outputs can cache its encoded form. */
+/** The origin of events. Events of one source normally share one object, so outputs can cache its encoded form. */
 export interface LogSource {
   /** `file` is a node log file. `forward` is an event from another agent that does not belong to a pod. */
   readonly kind: 'container' | 'journal' | 'file' | 'audit' | 'event' | 'forward';
@@ -17,7 +17,10 @@ export interface LogSource {
   /** The path of a node file. */
   readonly file?: string;
   readonly labels: Readonly<Record<string, string>>;
-  /** Only the annotations that the pipeline selects. */
+  /**
+   * For a local container, only the annotations that the pipeline selects. For a received event, those that its sender
+   * included.
+   */
   readonly annotations: Readonly<Record<string, string>>;
 }
 
@@ -31,7 +34,7 @@ export type FieldValue =
 
 export interface LogRecord {
   readonly source: LogSource;
-  /** Unique per event and stable across resends, so that receivers can drop duplicates. */
+  /** Identifies the event, and stays the same when this agent resends it, so that receivers can drop duplicates. */
   readonly id: string;
   /** The event's time in nanoseconds since 1970. */
   readonly timeNs: bigint;

@@ -4,7 +4,7 @@ import type { LoggedPod } from './pod-choice.ts';
 import type { LogSource } from './record.ts';
 import type { Shipper } from './shipping/shipper.ts';
 
-/** One container's log directory. */
+/** A log that pipelines can read: a container's log directory or, if `other` is set, a node file or an event spool. */
 export interface LoggedContainer {
   readonly pod: LoggedPod;
   readonly container: string;
@@ -26,7 +26,7 @@ export interface RunningPipeline {
   readonly pipeline: LogPipeline;
   /** Undefined if the pipeline's settings are invalid. */
   readonly shipper: Shipper | undefined;
-  /** The keys of the containers whose logs the pipeline sends. */
+  /** The keys of the logs that the pipeline sends, which may include node files and spools. */
   readonly containers: Set<string>;
 }
 
@@ -34,7 +34,7 @@ export function nameOf({ metadata }: LogPipeline): string {
   return `${metadata.namespace}/${metadata.name}`;
 }
 
-/** Returns the pipeline's creation time, because a pipeline sends only lines written after it. */
+/** Returns the pipeline's creation time, or 0 if it has none. The pipeline skips lines with an earlier timestamp. */
 export function sinceMsOf({ metadata }: LogPipeline): number {
   return Date.parse(metadata.creationTimestamp ?? '') || 0;
 }

@@ -14,8 +14,8 @@ const maxParallelLists = 4;
 /** The maximum number of objects per cluster. There is a limit because all objects are held in memory. */
 const maxObjects = 300_000;
 /**
- * The migration fails if one of these types cannot be listed, because the plan could then miss a volume or a pod that
- * writes to it.
+ * The migration fails if one of these types cannot be listed, because the plan depends on them. It could otherwise miss
+ * a volume, for example, or a pod that writes to one.
  */
 const essentialTypes = [
   'namespaces',

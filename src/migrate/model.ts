@@ -3,7 +3,7 @@ import { qualifiedResource } from '../api/status.ts';
 import type { KubernetesObject, TypedObject } from '../api/types.ts';
 import type { DiscoveredResource } from '../client/discovery.ts';
 
-/** All progress is kept on the target's objects, so any machine can resume a migration. */
+/** Progress is kept in the target cluster, so any machine can resume a migration. */
 export const marks = {
   /** Annotation of every copied object: the ID of its source cluster. */
   source: 'migrate.trimast.io/source',
@@ -12,9 +12,12 @@ export const marks = {
    * ReplicaSet would inherit its Deployment's annotation.
    */
   unfinished: 'migrate.trimast.io/unfinished',
-  /** Annotation of a CronJob that is suspended only because it still runs in the source. */
+  /**
+   * Annotation of a copied CronJob that the migration has suspended. It is removed when the copy is resumed, after the
+   * original has been suspended.
+   */
   held: 'migrate.trimast.io/held',
-  /** Annotation of every copied object: a digest of its original at the time of the copy. */
+  /** Annotation of an object that the migration created: a digest of its original at the time of the copy. */
   digest: 'migrate.trimast.io/digest',
   /** Annotations of a claim, described in `volumes/claim-mark.ts`. */
   data: 'migrate.trimast.io/data',
@@ -50,7 +53,7 @@ export function itemOf(resource: DiscoveredResource, object: KubernetesObject): 
   return { id: idOf(type, namespace, name), type, namespace, name, resource, object };
 }
 
-/** A snapshot of one cluster's objects. */
+/** The objects that were listed from one cluster. Not every type is listed. */
 export class Inventory {
   /** Identifies the cluster: the UID of its `kube-system` namespace. */
   readonly id: string;
@@ -103,11 +106,11 @@ export interface MigrationOptions {
   readonly namespaces: readonly string[];
   readonly exclude: readonly string[];
   readonly include: readonly string[];
-  /** Maps names in the source to names in the target. */
+  /** This map and `nodes` translate names in the source to names in the target. */
   readonly storageClasses: ReadonlyMap<string, string>;
   readonly nodes: ReadonlyMap<string, string>;
   readonly copyLive: boolean;
-  /** `NAMESPACE/NAME` of claims whose earlier copy may be replaced although it has changed in the target. */
+  /** `NAMESPACE/NAME` of claims whose volume in the target may be replaced, even if its files have changed there. */
   readonly overwrite?: readonly string[];
   /** Only checks the volumes, which does not require stopping their writers. */
   readonly checkVolumes?: boolean;

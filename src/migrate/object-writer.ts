@@ -31,8 +31,8 @@ export class ObjectWriter {
   }
 
   /**
-   * Creates the object unless it exists, and returns the object in the target. Another client may have created it since
-   * the plan was computed.
+   * Creates the object unless it exists, and finishes it if it is the migration's own. Returns the object as it was
+   * created or found. Another client may have created it since the plan was computed.
    */
   async write(copy: Copy): Promise<KubernetesObject> {
     const object = copy.present ?? (await this.#create(copy));
@@ -113,14 +113,14 @@ export class ObjectWriter {
   async #finish({ item, status, resume }: Copy): Promise<void> {
     let object = await this.#get(item);
     const isJob = item.type === jobType;
-    // Keep the status of a CronJob that a user has resumed in the target, because it records later runs than the
-    // source's.
+    // Keep the status of a finished Job, and of a CronJob that has been resumed in the target, which may record later
+    // runs than the source's.
     const hasOwnStatus = isJob ? isJobFinished(object as Job) : item.type === cronJobType && !specOf(object).suspend;
     if (status && !hasOwnStatus) object = await this.#client.update(item.resource, { ...object, status }, 'status');
     if (isJob && resume && !isJobFinished(object as Job))
       throw new MigrationError("the target did not keep the Job's finished status, so the Job stays suspended");
     // Restore the field managers. Otherwise server-side apply, as used by Helm 4 or Flux, would conflict with the
-    // migration on every field.
+    // migration on each field that it changes.
     const managedFields = item.object.metadata?.managedFields?.filter(({ subresource }) => subresource !== 'status');
     await this.#patch(item, {
       metadata: {

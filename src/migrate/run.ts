@@ -25,7 +25,7 @@ export interface RunOptions extends Pick<MigrationOptions, 'namespaces' | 'copyL
   readonly signal: AbortSignal;
   readonly tell: (text: string) => void;
   readonly warn: (text: string) => void;
-  /** Receives the IDs of the claims whose copy lacks later writes in the source. */
+  /** Receives the IDs of the claims whose copy may lack later writes in the source. */
   readonly onStale?: (claims: readonly string[]) => void;
 }
 
@@ -80,8 +80,8 @@ export async function runMigration(
 }
 
 /**
- * Sorts the objects into layers, so that owners come before their dependents. Objects in a cycle share a layer, and are
- * linked afterwards.
+ * Sorts the objects into layers, so that owners come before their dependents. Objects in an ownership cycle, and their
+ * dependents, share the last layer and are linked afterwards.
  */
 export function ownersFirst(copies: readonly Copy[], source: Inventory): Copy[][] {
   const layers: Copy[][] = [];

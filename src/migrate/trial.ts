@@ -12,13 +12,14 @@ import type { Copy, Plan } from './plan/plan.ts';
 const maxParallelRequests = 16;
 
 /**
- * Returns the plan with the findings of the dry runs added. Skips objects whose CRD has not been copied yet, and
- * Services, because a rejected address can be replaced.
+ * Returns the plan with the findings of the dry runs added. Skips objects that were copied earlier, objects whose CRD
+ * has not been copied yet, and Services, because a rejected address can be replaced.
  */
 export async function withTrial(plan: Plan, target: HttpClient): Promise<Plan> {
   const findings = new Findings();
   const attempt = async ({ id, item, object }: Copy) => {
-    // Use `default` if the namespace does not exist yet, because the target would reject every object in it.
+    // Use `default` if the namespace does not exist yet, because the target would reject every object in the missing
+    // one.
     const isNamespaceMissing = item.namespace !== undefined && !plan.target.get(`namespaces/${item.namespace}`);
     const namespace = isNamespaceMissing ? 'default' : item.namespace;
     const onWarning = (text: string) => {

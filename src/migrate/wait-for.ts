@@ -8,7 +8,7 @@ const relistDelayMs = 500;
 /**
  * Watches the selected objects of one namespace until `isReached` accepts them.
  * @returns false after the timeout
- * @throws what `isReached` throws, or the reason of the selection's signal
+ * @throws what `isReached` throws, the error of a failed list, or the reason of the selection's signal
  */
 export async function waitFor<T extends TypedObject>(
   client: Pick<ApiClient, 'list' | 'watch'>,

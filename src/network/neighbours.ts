@@ -1,7 +1,7 @@
 /**
  * Assigns which nodes monitor each other. Nodes form a ring ordered by a hash of their names, and each watches the next
- * few. The cost per node is therefore independent of the cluster size, and any node can compute another's watchers
- * locally. Pure.
+ * few. The number of probes per node therefore does not grow with the cluster, and any node can compute another's
+ * watchers locally. Pure.
  */
 import type { Node } from '../api/generated/types/core-v1.ts';
 

@@ -1,4 +1,7 @@
-/** Reports each problem that this node has with a Service or NetworkPolicy, once per version of the object. */
+/**
+ * Reports this node's problems with Services and NetworkPolicies. A lasting problem is reported once per reason and
+ * version of the object.
+ */
 import type { TypedObject } from '../api/types.ts';
 import type { Logger } from '../lib/logger.ts';
 

@@ -15,7 +15,7 @@ const retryMs = 5_000;
 /** A snapshot of the objects. It must not reflect later changes, or the search would blame the wrong object. */
 export interface Trial<T> {
   readonly objects: readonly T[];
-  /** The tables with the rules of these objects only. */
+  /** Builds the tables with the rules of only these objects. */
   tablesOf(objects: readonly T[]): readonly Table[];
 }
 

@@ -36,8 +36,8 @@ export type NetworkChange = {
 }[NetworkResource];
 
 /**
- * `complete` is true once the view has received a full list of objects. Until then, a missing object may simply not
- * have arrived yet.
+ * `complete` is true once the view holds a full list of objects, from a master or from the saved view. Until then, a
+ * missing object may simply not have arrived yet.
  */
 export type NetworkListener = (changes: readonly NetworkChange[], complete: boolean) => void;
 
@@ -112,7 +112,7 @@ export class NetworkView {
     return () => this.#listeners.delete(listener);
   }
 
-  /** The BGP routers to which load balancer addresses are announced, if any. */
+  /** The BGP configuration for announcing load balancer addresses, if any. */
   bgp: BgpConfig | undefined;
 
   /** The encryption settings from the last master that sent them. */

@@ -5,7 +5,7 @@ import type { AgentSettings } from './config.ts';
 import { SIGNAL_NAMES, type SignalName, thresholdOf } from './eviction/thresholds.ts';
 import { parseTaints } from './node/registration.ts';
 
-/** Returns the invalid field and what is wrong with it, or undefined if the settings are valid. */
+/** Returns the first field that breaks one of these rules and what is wrong with it, or undefined if none does. */
 export function settingsProblem({ taints, reservedSystemCPUs, housekeeping = {} }: AgentSettings): string | undefined {
   const { evictionSoft = {}, evictionSoftGracePeriodSeconds: grace = {}, evictionMinimumReclaim = {} } = housekeeping;
   const withoutGrace = Object.keys(evictionSoft).find((signal) => !(signal in grace));

@@ -5,7 +5,7 @@ import type { VerificationPolicy } from './images/image-access.ts';
 import type { ReservationSettings } from './node/reserved.ts';
 import type { PolicySettings } from './pod/node-policy.ts';
 
-/** The fields have the same names as in kubelet's configuration. */
+/** Settings for image pulls. The fields have the same names as kubelet's settings. */
 export interface ImageSettings {
   /**
    * A CredentialProviderConfig file, and the directory of the plugins that it names. If absent, the node has no
@@ -27,7 +27,7 @@ export interface RegistrySettings {
   readonly maxBytes?: number;
 }
 
-/** Receives log events from other agents, such as Fluentd, Fluent Bit and Docker's log driver. */
+/** Settings of the receiver for log events from other software, such as Fluentd, Fluent Bit and Docker's log driver. */
 export interface LogReceiverSettings {
   /** host:port; the usual port is 24224. */
   readonly listen: string;
@@ -123,15 +123,15 @@ export interface AgentConfig extends AgentSettings {
         readonly kind: 'containerd';
         readonly socket: string;
         /**
-         * containerd's CNI configuration directory. The agent writes the pod network's configuration there once it
-         * knows the node's pod CIDR.
+         * containerd's CNI configuration directory. Unless `podNetwork` is false, the agent writes the pod network's
+         * configuration there once it knows the node's pod CIDR.
          */
         readonly cniConfDir: string;
         /** containerd's `bin_dir`, for `podNetwork: false`. Default /opt/cni/bin. */
         readonly cniBinDir?: string;
         /**
          * The root directory of pod logs: `<dir>/<namespace>_<name>_<uid>/<container>/<n>.log`. kubelet uses
-         * /var/log/pods.
+         * `/var/log/pods`.
          */
         readonly podLogsDir: string;
         /** The directory for the symlinks to container logs. Default: `containers` beside `podLogsDir`. */

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 export function dataPaths(dataDir: string) {
   return {
     pods: join(dataDir, 'pods'),
-    /** A tmpfs is mounted here. */
+    /** The mount point of a tmpfs, which keeps pods' secret data off the disk. */
     secrets: join(dataDir, 'secrets'),
     ipam: join(dataDir, 'ipam'),
     wanted: join(dataDir, 'wanted.json'),
     network: join(dataDir, 'network.json'),
-    /** The node's private keys, while pod traffic is encrypted. */
+    /** The node's WireGuard private keys, while pod traffic is encrypted. */
     wireguard: join(dataDir, 'wireguard'),
     /** The directory that pods see as /var/lib/kubelet. */
     kubelet: join(dataDir, 'kubelet'),

@@ -82,7 +82,7 @@ import { PodTokens, type Token, type TokenAsk } from './volumes/pod-tokens.ts';
 
 export { dataPaths } from './data-paths.ts';
 
-/** The interval of the health check while the node is ready. */
+/** The interval of the health check on a real node while it is ready. */
 const HEALTH_INTERVAL_MS = 10_000;
 /**
  * The session's `restDelayMs` on hollow nodes. They share one thread, whose delays must not make their pods look slow,
@@ -96,12 +96,12 @@ const STATUS_REPEAT_MS = 300_000;
 export interface NodeAgentOptions {
   readonly identity: Omit<NodeIdentity, 'runtimeVersion'>;
   readonly masters: readonly string[] | MasterList;
-  /** Receives the revocations that arrive over the session. */
+  /** The list to which certificate revocations from the masters are applied. */
   readonly revocations?: RevocationList | undefined;
   readonly credentials: ChannelCredentials;
   readonly runtime: Runtime;
   readonly storage: PodStorage;
-  /** Network policies; absent on hollow nodes. */
+  /** Hooks that set up and release the network policies of a pod. Absent on hollow nodes. */
   readonly policies?: {
     readonly protect: NonNullable<WorkerContext['protect']>;
     release(podUid: string): void;
@@ -127,7 +127,7 @@ export interface NodeAgentOptions {
   readonly dataDir?: string;
   /** The node's certificate, for metrics. */
   readonly certFile?: string;
-  /** Returns why the node is unreachable at its address, if it is. The node is then not Ready. */
+  /** Returns a message if something is wrong with the node's address. The node is then not Ready. */
   readonly addressProblem?: () => string | undefined;
   /** The content of `/configz`. */
   readonly configuration?: object;
@@ -148,7 +148,7 @@ export interface NodeAgentOptions {
   readonly housekeeping?: HousekeepingSettings;
   readonly images?: ImageSettings;
   readonly credentialProviders?: CredentialProviders | undefined;
-  /** Absent on hollow nodes. */
+  /** The node's log store. Always absent on hollow nodes. */
   readonly logs?: NodeLogs;
   /** Lets pulls use other nodes' images. If absent, images come only from registries. */
   readonly sharedImages?: Pick<NodeImages, 'beforePull' | 'during' | 'cached'> | undefined;
@@ -166,7 +166,7 @@ export interface NodeAgent {
    * Records a warning on a namespaced object that this node cannot serve. The object must have `apiVersion` and `kind`.
    */
   recordObjectWarning(object: TypedObject, reason: string, message: string): void;
-  /** Records an event on a pod of this node. */
+  /** Records an event on a pod of this node. Does nothing if the pod has no worker. */
   recordPodEvent(podUid: string, type: 'Normal' | 'Warning', reason: string, message: string): void;
   /** Refreshes the pod's volumes, because their content may have changed. */
   refreshVolumes(podUid: string): void;
@@ -180,7 +180,7 @@ export interface NodeAgent {
   findContent(digest: string, failed: readonly string[]): Promise<ContentSource | undefined>;
   /** Reports the attached volumes that must not be detached. Resolves once a master has stored the status. */
   reportVolumesInUse(names: readonly string[]): Promise<void>;
-  /** Absent on hollow nodes. */
+  /** The content of the agent's HTTP endpoints, such as stats and metrics. Absent on hollow nodes. */
   readonly pages: NodePages | undefined;
   /** The node's API client. Reading this property throws while the agent is starting. */
   readonly api: NodeApi;
@@ -193,7 +193,7 @@ export interface NodeAgent {
    * resolves when a master has stored those statuses.
    */
   withdraw(): Promise<{ readonly reported: Promise<void> }>;
-  /** Ends the session and leaves every pod as it is. */
+  /** Stops the agent's session, workers and timers. Containers keep running. */
   stop(): Promise<void>;
 }
 
@@ -647,7 +647,7 @@ class RunningNode implements NodeAgent {
       if (changed)
         this.#options.logger.info({ ready: health.notReady === undefined, ...health.notReady }, 'node status');
     }
-    // A hollow node's health changes only through explicit calls, so it needs no frequent polling.
+    // A ready hollow node has no real runtime that could fail, so it needs no frequent polling.
     const readyIntervalMs = this.#options.runtime.kind === 'hollow' ? STATUS_REPEAT_MS : HEALTH_INTERVAL_MS;
     this.#checkHealthIn(health.notReady ? UNREADY_INTERVAL_MS : readyIntervalMs);
   }

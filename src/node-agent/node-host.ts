@@ -9,7 +9,10 @@ import { masterApis } from './images/master-apis.ts';
 import type { Networking } from './network/networking.ts';
 import type { MasterList } from './session/master-list.ts';
 
-/** `networking` is available only inside a running agent. */
+/**
+ * Returns the node as the checks see it. Without `networking`, which only a running agent has, the firewall, encryption
+ * and other nodes are left out.
+ */
 export function nodeHost(config: AgentConfig, masters: MasterList, networking?: Networking): Host {
   const { nodeName: name, address, dataDir, tls } = config;
   return {

@@ -1,4 +1,4 @@
-/** Provides the content of the agent's HTTP endpoints: pods, stats, metrics and configuration. */
+/** Provides the content of the agent's read-only HTTP endpoints: health, pods, stats, metrics and configuration. */
 import type { KubernetesObject } from '../api/types.ts';
 import { HealthMetrics } from '../lib/metrics/health-metrics.ts';
 import { metrics } from '../lib/metrics/registry.ts';
@@ -51,7 +51,7 @@ export function createNodePages(options: NodePagesOptions): NodePages {
   };
 }
 
-/** Yields the pods that have a ready sandbox. */
+/** Yields the pods whose first sandbox is ready. */
 export function* sampledPods(workers: Iterable<PodWorker>): Iterable<SampledPod> {
   for (const worker of workers) {
     const sampled = sampledPod(worker);

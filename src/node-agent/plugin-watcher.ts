@@ -21,7 +21,7 @@ export const devicePluginTypes: readonly string[] = ['DevicePlugin', 'DRAPlugin'
 
 export interface RegisteredPlugin {
   readonly name: string;
-  /** Called once, when the plugin's socket is removed or the watcher stops. */
+  /** Called once, when the plugin's socket is removed or replaced, or when the watcher stops. */
   close(): void;
 }
 

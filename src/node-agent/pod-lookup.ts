@@ -10,13 +10,16 @@ export interface ContainerTarget {
   readonly container: string;
   readonly kind: 'init' | 'regular' | 'ephemeral';
   readonly state: LookupState;
-  /** Why the container is waiting (`ContainerCreating`, `CrashLoopBackOff`, ...); only with state `waiting`. */
+  /**
+   * The waiting reason in the container's reported status, such as `ContainerCreating`. With `CrashLoopBackOff`,
+   * `state` can be `terminated`, because it describes the newest attempt.
+   */
   readonly waitingReason?: string;
   /** The runtime's ID of the newest container attempt, without `containerd://`. Unset if none was created yet. */
   readonly containerId?: string;
   /** Absolute path of the log of the newest attempt, in the CRI format. Unset while none was created. */
   readonly logPath?: string;
-  /** The log of the previous attempt, if it is still kept (`logs --previous`). */
+  /** The log path of the previous attempt, if the runtime still has that container (`logs --previous`). */
   readonly previousLogPath?: string;
   /** `tty`, `stdin` and `stdinOnce` are copied from the container's spec. */
   readonly tty: boolean;

@@ -1,6 +1,6 @@
 /**
- * The cluster's X.509 v3 CA (RFC 5280), either generated (ECDSA P-256) or provided by the user. Every server and client
- * in the cluster authenticates with a certificate from it. The common name is the user, and each organization is a
+ * The cluster's X.509 v3 CA (RFC 5280), either generated (ECDSA P-256) or provided by the user. Masters, agents and
+ * other holders of its certificates authenticate with them. The common name is the user, and each organization is a
  * group.
  */
 
@@ -84,7 +84,8 @@ export async function createCa(commonName: string, days = authorityDays): Promis
  * Loads the CA whose certificate matches the key. `certificatePem` may also hold other trusted CAs and the chain from
  * an intermediate CA to its root.
  *
- * @throws Error if no certificate matches the key, or the matching one is not a CA
+ * @throws Error if the key is unusable, no certificate matches it, the matching one is not a CA, or its chain is
+ * incomplete
  */
 export async function loadCa({ certificatePem, keyPem }: CertificateAndKey): Promise<CertificateAuthority> {
   const { key: signingKey, algorithm: signingAlgorithm } = await importSigningKey(keyPem);

@@ -1,4 +1,4 @@
-/** Signs PKCS #10 requests (RFC 2986). The signer chooses the usages and the lifetime. */
+/** Parses and signs PKCS #10 requests (RFC 2986). The caller chooses the usages and the lifetime. */
 
 import { webcrypto } from 'node:crypto';
 import { serialIssuedAt } from '../lib/tls/issued-at.ts';
@@ -14,7 +14,7 @@ export interface ParsedCertificateRequest {
   readonly uris: readonly string[];
 }
 
-/** Tolerates clock skew between machines. */
+/** Certificates are backdated by this much, to tolerate clock skew between machines. */
 const backdateMs = 5 * 60 * 1000;
 
 const flags = x509.KeyUsageFlags;
@@ -65,9 +65,10 @@ export function parseCertificateRequest(pem: string): ParsedCertificateRequest {
 }
 
 /**
- * Signs a request with its subject and alternative names. Returns the certificate and its intermediates as PEM.
+ * Issues a certificate with the request's subject and alternative names. Returns the certificate and its intermediates
+ * as PEM.
  *
- * @throws Error if the request's signature is invalid
+ * @throws Error if the request is malformed or its signature is invalid
  */
 export async function signCertificateRequest(
   ca: CertificateAuthority,

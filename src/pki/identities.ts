@@ -1,4 +1,7 @@
-/** The certificate identity of each kind of cluster member. Masters authorize by common name and organizations. */
+/**
+ * The certificate identities of cluster members and of clients such as the administrator. Masters authorize by common
+ * name and organizations.
+ */
 import { isIP } from 'node:net';
 import type { CertificateRequest } from './certificate-authority.ts';
 

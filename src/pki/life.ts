@@ -1,6 +1,6 @@
 /** Certificate lifetimes. */
 
-/** The default lifetime of all certificates except CAs. */
+/** The lifetime of a leaf certificate whose request specifies none. */
 export const certificateDays = 365;
 /** The minimum lifetime. A shorter one would leave no time for renewal. */
 export const shortestLifeMs = 60_000;

@@ -18,7 +18,8 @@ const read = (name: string) => readFileSync(file(name), 'utf8');
 
 const authority = ['-addext', 'basicConstraints=critical,CA:TRUE', '-addext', 'keyUsage=critical,keyCertSign'];
 /**
- * An arbitrary key ID that differs from the usual SHA-1, like the truncated SHA-256 (RFC 7093) that Go uses since 1.25.
+ * An arbitrary key ID instead of the usual SHA-1 of the key. Real CAs deviate too: Go 1.25 and later use a truncated
+ * SHA-256 (RFC 7093).
  */
 const foreignKeyId = [
   '-addext',

@@ -24,7 +24,7 @@ beforeAll(async () => {
 afterEach(() => vi.restoreAllMocks());
 
 let count = 0;
-/** Issues a certificate that is valid for an hour, starting `aheadMs` from now. */
+/** Issues a one-hour certificate while the issuer's clock is `aheadMs` ahead. */
 async function identity(
   kind: 'master' | 'agent',
   aheadMs = 0,

@@ -1,4 +1,4 @@
-/** Private keys that can sign certificates: RSA and ECDSA, in any PEM form that OpenSSL writes without a passphrase. */
+/** Imports the private key of a CA: RSA, or ECDSA with P-256, P-384 or P-521, as unencrypted PEM. */
 import { createPrivateKey, type KeyObject, webcrypto } from 'node:crypto';
 
 /** The algorithm parameters for WebCrypto and the X.509 library. */
@@ -18,7 +18,7 @@ const curves: Readonly<Record<string, { readonly namedCurve: string; readonly ha
   secp521r1: { namedCurve: 'P-521', hash: 'SHA-512' },
 };
 
-/** @throws Error for an encrypted key or an unsupported key type */
+/** @throws Error for a malformed or encrypted key, or an unsupported key type */
 export async function importSigningKey(pem: string): Promise<SigningKey> {
   const key = parseKey(pem);
   const algorithm = algorithmOf(key);

@@ -8,8 +8,8 @@ import type { RaftPeer } from './types.ts';
 
 export type CallerVerdict =
   /**
-   * The caller is a member, or may know a newer configuration. Its messages are accepted, and responses go to the
-   * address that it reports.
+   * The caller is a member, is joining, or may know a newer configuration. Its messages are accepted, and responses go
+   * to the address that it reports.
    */
   | 'heard'
   /** The caller has been removed from the configuration. */

@@ -8,7 +8,10 @@ import { entryBytes } from './core/log.ts';
 import type { Entry } from './core/types.ts';
 
 export const pauseMs = 2;
-/** The application's progress is measured per delivery, so this limit keeps deliveries small. */
+/**
+ * The number of queued batches that triggers a delivery. It is low because the application's progress is measured per
+ * delivery.
+ */
 export const maxWaitingBatches = 8;
 const maxWaitingBytes = 256 << 10;
 

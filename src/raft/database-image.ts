@@ -1,9 +1,8 @@
 /**
- * The files of a minimal RocksDB database: a manifest without tables and a write-ahead log that holds all rows. Every
- * version of RocksDB opens it, whereas the binding writes only tables of its own version's format.
- *
- * Both files have RocksDB's log format ("Write Ahead Log File Format" in its wiki): blocks of 32 KiB, and records cut
- * into fragments that do not cross a block. Little-endian:
+ * The files of a minimal RocksDB database: a manifest without tables and a write-ahead log that holds all rows. Older
+ * versions of RocksDB can open it too, whereas the binding writes only tables of its own version's format.
+ *  Both files have RocksDB's log format ("Write Ahead Log File Format" in its wiki): blocks of 32 KiB, and records cut
+ *  into fragments that do not cross a block. Little-endian:
  *
  * ```
  * fragment   u32 masked CRC-32C of type and data, u16 length, u8 type, data

@@ -1,6 +1,6 @@
 /**
- * Syncs a large file in steps while it is written. One large sync at the end would, on most file systems, block the
- * Raft log's syncs until it completes.
+ * Syncs a large file in steps while it is written. One large sync at the end can block the Raft log's syncs on the same
+ * file system until it completes.
  */
 import type { FileHandle } from 'node:fs/promises';
 

@@ -30,8 +30,8 @@ export {
  * Starts a member: opens or creates its data directory, restores the newest snapshot, applies the entries known to be
  * committed and listens for peers. A leader need not be known when the promise resolves.
  *
- * @throws StorageError if the directory is damaged or belongs to another cluster or member; Error if the port is in use
- * or a file is missing.
+ * @throws StorageError if the directory is damaged or belongs to another cluster or member; Error for other problems,
+ * such as a port in use or a member list that lacks this member.
  */
 export async function startRaftNode<Result>(
   options: RaftNodeOptions,

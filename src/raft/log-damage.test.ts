@@ -1,6 +1,6 @@
 /**
- * Damages real log files. All damage must be detected, and data that may have been acknowledged is never silently
- * dropped.
+ * Damages real log files. Opening the log must either recover from the damage or report it, and must never silently
+ * drop data that may have been acknowledged.
  */
 import { execFileSync } from 'node:child_process';
 import {

@@ -1,9 +1,8 @@
 /**
  * The adapter to RocksDB: the only module that uses the binding. Keys and values are bytes, and every write is atomic
  * and synced.
- *
- * Threads that open the same path share one database. The first open and the last close block their thread for
- * several fsyncs; the others do no I/O.
+ *  Threads that open the same path share one database. The first open and the last close block their thread for several
+ *  fsyncs; other opens and closes do no I/O.
  */
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -69,7 +68,7 @@ export function tryLockFile(path: string): (() => void) | undefined {
   return token === 0 ? undefined : () => fileLockRelease(token);
 }
 
-/** All methods throw RocksDB's errors; `reasonOf` in log-storage.ts classifies them. */
+/** An open RocksDB database. Its errors pass through unchanged; `reasonOf` in log-storage.ts classifies them. */
 export class LogDatabase {
   readonly #db: Binding.RocksDatabase;
 

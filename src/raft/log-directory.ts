@@ -48,7 +48,8 @@ export class LogDirectory {
   #unlock: (() => void) | undefined;
 
   /**
-   * Opens or creates the log. Until {@link upgrade}, a layout 1 log is untouched and `db` is a temporary copy of it.
+   * Opens or creates the log. Until {@link upgrade}, the data files of a layout 1 log stay unchanged, and `db` is a
+   * temporary copy of them.
    */
   constructor(dir: string) {
     this.#dir = dir;
@@ -116,8 +117,8 @@ export class LogDirectory {
 }
 
 /**
- * Replaces `dir` with a complete, durable log directory. It is not atomic. It waits for the disk only twice, whereas
- * creating, filling and closing a database takes about twenty sequential fsyncs.
+ * Replaces `dir` with a complete, durable log directory. It is not atomic. It needs only two rounds of concurrent
+ * fsyncs, whereas creating, filling and closing a database takes about twenty sequential ones.
  */
 export async function writeLogDirectory(dir: string, rows: Iterable<Row>, otherFiles: Files): Promise<void> {
   rmSync(dir, { recursive: true, force: true });

@@ -51,7 +51,10 @@ export class LogJournal {
   #records = 0;
   #position = 0;
 
-  /** Creates the file if it is missing. Throws file system errors. */
+  /**
+   * Creates the file if it is missing, and extends it to {@link journalBytes} if it is shorter. Throws file system
+   * errors.
+   */
   constructor(path: string, epoch: number) {
     this.#epoch = epoch;
     this.#file = openSync(path, constants.O_RDWR | constants.O_CREAT);
@@ -112,7 +115,7 @@ export class LogJournal {
     throw new Error(`Corruption: record ${jobs.length} of ${written} in the journal is not what was written`);
   }
 
-  /** Returns false if the job is too large or the journal is full. */
+  /** Writes the job without syncing it. Returns false if the job is too large or the journal is full. */
   append(job: Uint8Array): boolean {
     const bytes = headerBytes + job.length;
     if (job.length > maxJournaledBytes || this.#position + bytes > journalBytes) return false;

@@ -75,8 +75,9 @@ export class MailboxSender {
   }
 
   /**
-   * Calls `done` with the job's number when it is on disk, possibly before this returns: on a fast disk, blocking for
-   * a small job costs less than a turn of the event loop.
+   * Calls `done` with the job's number when it is written and, if it asks for that, synced. This may happen before the
+   * call returns: on a fast disk, blocking for a small job costs less than a turn of the event loop. After `close`,
+   * jobs are ignored.
    */
   submit(job: LogJob, done: (number: number) => void): void {
     if (this.#beforeStop) return;
@@ -122,7 +123,7 @@ export class MailboxSender {
     return Atomics.load(this.#words, control.answered) === (this.#asked | 0);
   }
 
-  /** Returns the job's size. */
+  /** Hands the job to the writer thread, and returns its size in bytes. */
   #start(queued: Queued): number {
     this.#running = queued;
     const bytes = jobBytes(queued.job);
@@ -194,7 +195,10 @@ export class MailboxReceiver {
     while (Atomics.load(this.#words, control.opened) === 0) this.#futex.wait(this.#words, control.opened, 0);
   }
 
-  /** The next job, if there is one. Its bytes are valid until {@link answer}. */
+  /**
+   * Returns the next job, 'stop' if the sender has closed, or undefined if nothing is waiting. A job's bytes are valid
+   * until {@link answer}.
+   */
   poll(): Buffer | 'stop' | undefined {
     const asked = Atomics.load(this.#words, control.asked);
     if (asked === this.#taken) return undefined;
@@ -218,7 +222,7 @@ export class MailboxReceiver {
     Atomics.store(this.#words, control.settled, this.#taken);
   }
 
-  /** Reports that the last job taken is on disk. */
+  /** Reports that the last job taken is done. */
   answer(): void {
     Atomics.store(this.#words, control.answered, this.#taken);
     this.#futex.notify(this.#words, control.answered);

@@ -1,4 +1,7 @@
-/** The suite that every log storage must pass. `reopen` closes the storage cleanly and opens it again. */
+/**
+ * The suite that every log storage must pass, followed by tests specific to RocksLogStorage. `reopen` closes the
+ * storage cleanly and opens it again.
+ */
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';

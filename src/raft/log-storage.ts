@@ -15,8 +15,9 @@ export interface LogWrite {
 export interface LogStorage extends LogReader {
   hardState(): HardState;
   /**
-   * Calls `done` when the batch is on disk, possibly before returning. Only one write may be in progress. Reads show
-   * the batch at the latest when `done` is called. A failed write is fatal: implementations throw or never call `done`.
+   * Calls `done` when the batch is written and, with `sync`, durable, possibly before returning. Only one write may be
+   * in progress. Reads show the batch at the latest when `done` is called. A failed write is fatal: implementations
+   * throw or never call `done`.
    */
   write(batch: LogWrite, done: () => void): void;
   /**

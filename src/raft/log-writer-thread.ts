@@ -1,4 +1,7 @@
-/** The log's writer thread; see log-writer.ts. It blocks until a job arrives, and does nothing but write. */
+/**
+ * The log's writer thread; see log-writer.ts. It blocks until a job arrives, and writes it to the journal or to
+ * RocksDB.
+ */
 import { closeSync, constants, fdatasyncSync, openSync, writeSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { basename } from 'node:path';

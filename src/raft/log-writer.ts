@@ -1,12 +1,10 @@
 /**
  * The Raft thread's handle on the log's writer thread. Jobs run in order, one at a time, and no fsync delays a
  * heartbeat. While one job is written, the node batches further writes into the next (group commit).
- *
- * The thread exists because the binding writes on the calling thread. Even small jobs go there (log-mailbox.ts), since
- * a disk that was fast a moment ago may hang now.
- *
- * Small jobs are synced to the journal (log-journal.ts) and reach RocksDB later; large ones go there directly. As its
- * final act, a writer may write the log to a new database (log-renewal.ts).
+ *  The thread exists because the binding writes on the calling thread. Even small jobs go there (log-mailbox.ts), since
+ *  a disk that was fast a moment ago may hang now.
+ *  Small jobs go to the journal (log-journal.ts) and reach RocksDB later. A job that is too large, or finds the journal
+ *  full, goes to RocksDB directly. As its final act, a writer may write the log to a new database (log-renewal.ts).
  */
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import { crc32 } from 'node:zlib';
@@ -55,7 +53,7 @@ export { finishRenewal, removeJournal, removeRemains, takeNext };
  */
 export const writerProtocol = 2;
 
-/** Sent to the thread once its code is loaded and no other writer is active. */
+/** The message that tells the thread to open the database. No other writer may be active when it is sent. */
 export interface OpenLog {
   /** The journal's epoch. */
   readonly epoch: number;
@@ -89,7 +87,7 @@ export interface LogWriterOptions {
   readonly journalPath: string;
   /** Overrides the thread's entry file in bundles. Default: log-writer-thread.ts beside this file. */
   readonly workerUrl?: URL | undefined;
-  /** Called if the writer fails. No further job completes. */
+  /** Called if the writer fails after {@link LogWriter.open} was called. No further job completes. */
   readonly onError: (error: Error) => void;
 }
 
@@ -129,7 +127,10 @@ export class LogWriter {
     this.#ended = new Promise((resolve) => this.#worker.once('exit', () => resolve()));
   }
 
-  /** Whether the thread has loaded its code. Stays false if the thread's file is missing or from another version. */
+  /**
+   * Whether the thread has loaded its code and has not failed since. Stays false if the thread's file is missing or
+   * from another version.
+   */
   get isLoaded(): boolean {
     return this.#isLoaded;
   }
@@ -150,7 +151,10 @@ export class LogWriter {
     this.#port.close();
   }
 
-  /** Calls `done` with the job's ascending number when the job is on disk, possibly before returning. */
+  /**
+   * Calls `done` with the job's ascending number when the job is written and, if it asks for that, synced, possibly
+   * before returning. Jobs are ignored once the writer has failed or is closing.
+   */
   submit(job: LogJob, done: (number: number) => void): void {
     if (!this.#failed) this.#mailbox.submit(job, done);
   }

@@ -1,4 +1,7 @@
-/** An in-memory log for tests and the simulator. It can simulate a crash, which loses some or all unsynced writes. */
+/**
+ * An in-memory log for tests and the simulator. It can simulate a crash that loses any number of the latest unsynced
+ * writes.
+ */
 import { limitBytes } from './core/log.ts';
 import type { Entry, HardState, SnapshotMeta } from './core/types.ts';
 import type { LogStorage, LogWrite } from './log-storage.ts';

@@ -26,7 +26,10 @@ interface Member {
   readonly snapshotsOnTheirWay: (() => void)[];
 }
 
-/** Delivers messages at once and in order. Scheduled callbacks run when `settle` is called. */
+/**
+ * A fake network that delivers messages in order and without simulated delay. Deliveries and scheduled callbacks run
+ * when `settle` is called.
+ */
 class Net {
   readonly members = new Map<number, Member>();
   readonly cut = new Set<number>();

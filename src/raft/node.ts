@@ -46,7 +46,10 @@ const autopilotEveryTicks = 20;
 const defaultAutopilotStableMs = 1_000;
 /** The log is retained for lagging followers up to this multiple of `keptEntries`. */
 const maxKeptFactor = 10;
-/** The disk counts as stalled when a write takes longer than both this and two election timeouts. */
+/**
+ * The disk counts as stalled when a write takes longer than both this and twice the configured maximum election
+ * timeout.
+ */
 const minDiskStallMs = 1_000;
 /**
  * A slow write makes a member stop campaigning only if it takes this many times longer than the member's usual write,
@@ -67,7 +70,7 @@ export interface Forward {
 }
 
 export interface ForwardRefusal {
-  /** `refused` means that a membership change is not allowed. It is never retried. */
+  /** `refused` means that a membership change is not allowed. Only a `not-leader` refusal is retried. */
   readonly reason: 'not-leader' | 'overloaded' | 'refused';
   /** A human-readable explanation, set with `refused`. */
   readonly message?: string | undefined;
@@ -100,7 +103,10 @@ export interface PeerSet {
  * to the address that it reported, until {@link Transport.setPeers} provides one.
  */
 export interface Transport {
-  /** Called at startup and whenever the configuration or its commit status changes. Addresses may change. */
+  /**
+   * Called at startup, whenever the configuration or its commit status changes, and when a removed member is dropped
+   * from the peers. Addresses may change.
+   */
   setPeers(set: PeerSet): void;
   send(to: number, messages: readonly Message[]): void;
   /** Sends the buffered messages. Without a flush they are buffered at most until the end of the event loop turn. */
@@ -252,7 +258,8 @@ export class NodeLoop {
   receiveRefusal({ reason, message, origin, attempt }: ForwardRefusal): void {
     // Ignores a refusal meant for this member's previous process, because attempt numbers restart in every process.
     if (origin !== this.#options.origin) return;
-    // Requeued proposals wait for the next tick, so that a refusing peer is not retried in a busy loop.
+    // No iteration is scheduled here. Requeued proposals wait for the next tick or other input, so that a refusing peer
+    // is not retried in a busy loop.
     if (reason === 'overloaded') this.#proposals.overloaded(attempt);
     else if (reason === 'refused')
       this.#proposals.rejected(attempt, message ?? 'the leader refused the membership change');
@@ -289,9 +296,8 @@ export class NodeLoop {
   /**
    * Checks whether the application or the disk is stalled. A stalled leader cannot serve clients, so it transfers
    * leadership to a healthy, caught-up voter, if there is one and the backoff in hand-over.ts allows it. A stalled
-   * member does not campaign.
-   *
-   * Returns the stalled component, or undefined. Must be called several times per `applicationLimitMs`.
+   * member does not campaign, unless it is the only voter or its disk is usually about this slow.
+   *  Returns the stalled component, or undefined. Must be called several times per `applicationLimitMs`.
    */
   checkProgress(applicationSilentMs: number, applicationLimitMs: number): StallReason | undefined {
     const { core } = this;
@@ -594,7 +600,7 @@ export class NodeLoop {
     return this.core.changeMembership(change, first.origin, first.sequence);
   }
 
-  /** Promotes the learners that are due; see core/autopilot.ts. */
+  /** Promotes one learner that is due, if there is any; see core/autopilot.ts. */
   #autopilot(): void {
     const { autopilotStableMs = defaultAutopilotStableMs, tickMs } = this.#options;
     const change = this.core.autopilotChange(Math.ceil(autopilotStableMs / tickMs));

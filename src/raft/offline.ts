@@ -1,6 +1,6 @@
 /**
- * Offline operations on a member's data directory, for recovery and restore: inspecting it, replaying its state and
- * seeding it from a state. RocksDB's lock keeps them out of a directory that is in use.
+ * Offline operations on a member's data directory: inspecting it, replaying its state, seeding it from a state and
+ * downgrading its log. RocksDB's lock keeps them out of a directory that is in use.
  */
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
@@ -28,7 +28,10 @@ const openingBrace = 0x7b;
 export interface FolderReport {
   readonly dataDir: string;
   readonly state: 'missing' | 'ok' | 'damaged';
-  /** Describes the problem of a damaged directory. */
+  /**
+   * Set if `state` is 'damaged'. Describes why the directory could not be read, which may also be an I/O error or a
+   * lock.
+   */
   readonly problem?: string;
   /** The problem's reason, if known. Only `corrupt` is proof of damage. */
   readonly problemReason?: StorageErrorReason | undefined;
@@ -90,7 +93,7 @@ export interface Replayed {
 /**
  * Replays the log into a state machine up to its last entry, including entries not known to be committed.
  *
- * @throws StorageError
+ * @throws StorageError if the log or its snapshot cannot be read
  */
 export async function replayFolder(
   dataDir: string,
@@ -182,8 +185,8 @@ function* entriesFrom(log: RocksLogStorage, first: number): Generator<Entry> {
 }
 
 /**
- * Returns the cluster ID and member ID stored in the log, or undefined if there is no log. The record is JSON. Since
- * format 2, a four-byte checksum precedes it, which is verified when the log is opened.
+ * Returns the cluster ID and member ID stored in the log, or undefined if there is no log or it has no such record. The
+ * record is JSON. Since format 2, a four-byte checksum precedes it, which is verified when the log is opened.
  */
 async function readIdentity(dataDir: string): Promise<MemberIdentity | undefined> {
   const dir = join(dataDir, 'log');

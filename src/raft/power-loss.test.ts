@@ -30,7 +30,8 @@ afterEach(() => {
 
 function mount(path: string): boolean {
   mkdirSync(path);
-  // These options keep the file system from making data durable on its own.
+  // These options keep the file system from making data durable early: it commits its journal only every ten minutes,
+  // and does not flush on rename.
   if (spawnSync('mount', ['-o', 'loop,commit=600,noauto_da_alloc', `${path}.img`, path]).status !== 0) return false;
   mounts.push(path);
   return true;

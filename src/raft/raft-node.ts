@@ -55,7 +55,10 @@ const sweepIntervalMs = 100;
 const transferRepeatMs = 200;
 const forgetRepeatMs = 2_000;
 const stopTimeoutMs = 3_000;
-/** The Raft thread enforces deadlines. If it is unresponsive, this thread does so after this extra delay. */
+/**
+ * The Raft thread enforces the deadlines of proposals. If it is unresponsive, this thread does so after this extra
+ * delay.
+ */
 const silentThreadGraceMs = 1_000;
 
 interface Waiter<T> {
@@ -90,14 +93,15 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
   readonly #responseHandlers = new Map<number, (message: FromWorker) => void>();
 
   readonly #memberListeners = new Set<(members: readonly RaftMember[]) => void>();
-  /** The last applied configuration. */
+  /** The last applied configuration or, before any was applied, the one with which the log was opened. */
   #configuration: Configuration = emptyConfiguration;
   #removed = false;
   #health: RaftHealth = { warnings: [], diskMs: 0 };
   #appliedIndex = 0;
   #appliedTerm = 0;
   /**
-   * Messages from the Raft thread that are held back until the rest of a large batch of committed entries is applied.
+   * Messages from the Raft thread, other than pings, that are held back until the rest of a large batch of committed
+   * entries is applied.
    */
   #deferredMessages: FromWorker[] | undefined;
   /** The batches and bytes applied since the last progress report. */
@@ -174,7 +178,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     return promise;
   }
 
-  /** Returns a function that removes the abort listener. */
+  /** Cancels the proposal when `signal` aborts. Returns a function that removes the abort listener. */
   #abortable(sequence: number, signal: AbortSignal): () => void {
     const abort = () => {
       const queued = this.#outgoing.findIndex(({ proposed }) => proposed.sequence === sequence);
@@ -711,7 +715,7 @@ export class ThreadedRaftNode<Result> implements RaftNode<Result> {
     this.#rejectStarted(error);
     this.#end(new ProposalError('stopped', `Raft has failed on this member: ${error.message}`));
     if (!this.#listening) {
-      // Not started yet: the caller of startRaftNode gets the error.
+      // The member is not listening yet, so the error only rejects startRaftNode.
       this.#worker
         .terminate()
         .catch((cause: Error) => this.#logger.error({ err: cause }, 'cannot terminate the Raft thread'));

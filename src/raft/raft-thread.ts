@@ -1,8 +1,8 @@
 /**
- * The Raft thread: drives the node loop with timers and the API thread's messages. It never waits for the API thread,
- * so a long task there delays no heartbeat. A leader whose API thread or disk stalls transfers leadership.
- *
- * The disk and the network are injected, by worker.ts or by the simulator.
+ * The Raft thread: drives the node loop with timers and the API thread's messages. Once started, it never waits for the
+ * API thread, so a long task there delays no heartbeat. A leader whose API thread or disk stalls tries to transfer
+ * leadership.
+ *  The disk and the network are injected, by worker.ts or by the simulator.
  */
 import { Prng } from '../lib/prng.ts';
 import { CommittedOutbox } from './committed-outbox.ts';
@@ -65,7 +65,8 @@ export interface ThreadHost<Network extends ThreadTransport> {
 }
 
 /**
- * Must complete before a {@link RaftThread} is created. Resolves when the API thread has restored the log's snapshot.
+ * Must complete before a {@link RaftThread} is created. Removes stray snapshot files, and resolves when the API thread
+ * has restored the log's snapshot, if there is one.
  */
 export async function restoreApplication(port: ApiPort, options: WorkerData, storage: LogStorage): Promise<void> {
   const snapshot = storage.snapshot();

@@ -51,7 +51,10 @@ import { decodeTailMark, encodeTailMark, type TailMark } from './tail-mark.ts';
 import { TermRuns } from './term-runs.ts';
 
 export const logFormatVersion = 3;
-/** Recent entries kept in memory: at most this many bytes of commands and headers. */
+/**
+ * The limit on the recent entries kept in memory, in bytes of commands and headers. The newest entry is kept even if it
+ * alone exceeds the limit.
+ */
 const cacheLimitBytes = 4 << 20;
 /**
  * The maximum size of a pack with several entries, so that reading one entry does not read much more than that entry.
@@ -85,7 +88,10 @@ export interface RocksLogStorageOptions {
   readonly onError?: ((error: Error) => void) | undefined;
   /** How long to wait for another process to release the log, in case it is exiting. Default 0. */
   readonly inUseTimeoutMs?: number | undefined;
-  /** Forbids writes, and leaves a log written by an older version in its existing directory layout. */
+  /**
+   * Forbids writes through the LogStorage methods, and leaves a log written by an older version in its existing
+   * directory layout. Opening still replays the journal.
+   */
   readonly isReadOnly?: boolean | undefined;
 }
 
@@ -113,7 +119,7 @@ function seal(value: unknown): Buffer {
   return Buffer.concat([head, json]);
 }
 
-/** Splits entries into packs. */
+/** Splits entries into packs of at most {@link packLimitBytes}. A larger entry gets a pack of its own. */
 function inPacks(entries: readonly Entry[]): (readonly Entry[])[] {
   const packs: (readonly Entry[])[] = [];
   let begin = 0;
@@ -169,9 +175,10 @@ export class RocksLogStorage implements LogStorage {
   }
 
   /**
-   * Opens or creates the log. A directory of another cluster or member is refused.
+   * Opens or creates the log.
    *
-   * @throws StorageError
+   * @throws StorageError if the log cannot be opened, for example because it is damaged, in use or belongs to another
+   * cluster or member
    */
   static async open(
     dir: string,
@@ -335,10 +342,10 @@ export class RocksLogStorage implements LogStorage {
   }
 
   /**
-   * Reads a pack asynchronously and verifies it. Resolves with its size, or 0 if it is not in RocksDB yet or has been
-   * removed.
+   * Reads a pack asynchronously and verifies it. Resolves with its size, or 0 if it is not in RocksDB yet, has been
+   * removed, or the log is moving to a new database.
    *
-   * @throws StorageError
+   * @throws StorageError if the pack is damaged, missing or unreadable
    */
   async verifyPack(first: number): Promise<number> {
     if (this.#held) return 0;
@@ -694,7 +701,10 @@ export class RocksLogStorage implements LogStorage {
 
   // --- earlier versions ---
 
-  /** Raises the format version, so that a format 2 reader, which would ignore the journal, refuses this log. */
+  /**
+   * Removes any stray journal. For a version 2 log, it also raises the format version, so that a version 2 reader,
+   * which would ignore the journal, refuses this log.
+   */
   #beginJournal(isV1: boolean): void {
     removeJournal(this.#journalPath);
     if (!isV1) this.#db.write([sealedRow('v', { version: logFormatVersion })]);

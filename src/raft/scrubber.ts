@@ -22,7 +22,7 @@ export interface ScrubbedLog {
   /**
    * Resolves with the number of bytes read.
    *
-   * @throws StorageError
+   * @throws StorageError if the pack is damaged, missing or unreadable
    */
   verifyPack(first: number): Promise<number>;
 }
@@ -32,7 +32,7 @@ export interface ScrubberOptions {
   readonly dataDir: string;
   readonly bytesPerSecond: number;
   readonly pauseMs: number;
-  /** Called once, after which the scrubber stops. */
+  /** Called with the first error, which is damage or a failed read. The scrubber then stops. */
   readonly onDamage: (error: StorageError) => void;
   readonly nowMs?: () => number;
 }

@@ -1,6 +1,7 @@
 /**
- * Measures how long another thread has been unresponsive, counting only time in which this thread ran. A pause or CPU
- * starvation of the whole process says nothing about the other thread. It is pure: the caller passes the time.
+ * Measures how long another thread has been unresponsive. A pause of the measuring thread counts for at most two ping
+ * intervals, because a pause or CPU starvation of the whole process says nothing about the other thread. It is pure:
+ * the caller passes the time.
  */
 export class Silence {
   readonly #intervalMs: number;

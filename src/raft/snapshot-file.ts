@@ -21,7 +21,9 @@ import { reasonOf, remedies, StorageError } from './log-storage.ts';
 
 const magic = Buffer.from('TRISNAP1');
 const headerBytes = 24;
-/** Chunks are written with at most 1 MiB, so a length over this limit means damage. */
+/**
+ * State machines are expected to produce chunks of about 1 MiB at most, so a length over this limit counts as damage.
+ */
 const maxChunkBytes = 16 << 20;
 
 export function snapshotPath(dir: string, { index, term }: SnapshotMeta): string {
@@ -84,7 +86,7 @@ export class SnapshotWriter {
     await this.#attempt(() => this.#sync.wrote(chunk.length));
   }
 
-  /** Returns the path of the finished file. */
+  /** Completes and syncs the file, renames it to its final name, and returns that path. */
   async finish(): Promise<string> {
     await this.#attempt(() => this.#file.writev([pair(0, this.#chunks)]));
     await this.#attempt(() => this.#file.sync());
@@ -155,7 +157,7 @@ function checkHeader(header: Buffer, meta: SnapshotMeta, path: string): void {
 /**
  * Yields the chunks in order, verifying each one first.
  *
- * @throws StorageError if the file is damaged
+ * @throws StorageError if the file is missing, unreadable, damaged or of an unknown format
  */
 export async function* readSnapshot(path: string, meta: SnapshotMeta): AsyncGenerator<Buffer> {
   const file = await open(path, 'r').catch((cause: Error) => {
@@ -186,7 +188,7 @@ export async function* readSnapshot(path: string, meta: SnapshotMeta): AsyncGene
 /**
  * Verifies all checksums of a snapshot. `pace` is awaited after each chunk, to limit the rate.
  *
- * @throws StorageError
+ * @throws StorageError as {@link readSnapshot} does
  */
 export async function verifySnapshot(
   path: string,

@@ -1,17 +1,20 @@
 /**
- * Paces the writing of a local snapshot. No caller waits for a snapshot, so client writes take priority on the thread
- * and the disk. Writing is rate-limited, and pauses after a leader change: all members write snapshots at about the
- * same time, and the requests that waited for a leader arrive in a burst. The caller passes the time and does the
+ * Paces the writing of a local snapshot. Client requests do not wait for a snapshot, so they take priority on the
+ * thread and the disk. Writing is rate-limited, and pauses after a leader change: all members write snapshots at about
+ * the same time, and the requests that waited for a leader arrive in a burst. The caller passes the time and does the
  * waiting.
  */
 import { TokenBucket } from './token-bucket.ts';
 
 /** A snapshot up to this size is not rate-limited. */
 const unpacedBytes = 8 << 20;
-/** A snapshot up to this size never pauses. */
+/** A snapshot up to this size does not pause after a leader change. */
 const smallBytes = 1 << 20;
 const restMs = 1_000;
-/** The total pause per snapshot is limited, because the log keeps growing even if the leader changes constantly. */
+/**
+ * The limit on a snapshot's total pause after leader changes. The log keeps growing even if the leader changes
+ * constantly.
+ */
 const mostRestMs = 5_000;
 
 export class SnapshotPace {

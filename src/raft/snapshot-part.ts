@@ -66,7 +66,7 @@ export class SnapshotPart {
     return this.#bytes;
   }
 
-  /** @throws StorageError */
+  /** @throws StorageError if the write or a sync fails */
   async write(data: Uint8Array): Promise<void> {
     await this.#attempt(() => this.#file.writeFile(data));
     await this.#attempt(() => this.#sync.wrote(data.length));

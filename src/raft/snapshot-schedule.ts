@@ -35,7 +35,7 @@ export class SnapshotSchedule {
     return this.#entries >= everyEntries * factor || this.#bytes >= everyBytes * factor;
   }
 
-  /** Called when a snapshot starts. Later entries count towards the next one. */
+  /** Called when a snapshot starts or has been restored. Later entries count towards the next one. */
   restart(): void {
     this.#entries = 0;
     this.#bytes = 0;

@@ -1,13 +1,13 @@
 /**
- * Removes a member that has lost its data and adds it again with its new disk ID, so that its earlier votes and
- * acknowledgements no longer count.
+ * Removes a member that has lost its data and adds it again as a learner with its new disk ID, so that its earlier
+ * votes and acknowledgements no longer count.
  */
 import type { CallOptions, RaftNode, RaftPeer } from './types.ts';
 
 /**
- * May be called on any member. Repeating the call with the same disk ID changes nothing.
+ * May be called on any member. Does nothing if the member is already listed with this disk ID.
  *
- * @throws ProposalError `refused` while the old member still appears to respond
+ * @throws ProposalError if a change fails, for example with `refused` while the old member may still be running
  */
 export async function takeInAnew(
   raft: Pick<RaftNode<unknown>, 'members' | 'changeMembership'>,

@@ -37,7 +37,9 @@ export type FromWorker =
       readonly type: 'opened';
       readonly snapshot: SnapshotMeta;
       readonly commitIndex: number;
-      /** The configuration as of the snapshot. */
+      /**
+       * The snapshot's configuration. If it has none, the bootstrap configuration, which is empty for a joining member.
+       */
       readonly configuration: Configuration;
     }
   | { readonly type: 'listening' }

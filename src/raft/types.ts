@@ -2,8 +2,8 @@
  * The interface between consensus and the application. Commands are opaque to Raft.
  *
  * The application (the API thread) owns a {@link StateMachine}; the Raft thread owns the log and the peers. Committed
- * entries reach the state machine in log order, exactly once per process. A local `propose` resolves with the result of
- * `apply` for its entry, so a proposer always reads its own write.
+ * entries reach the state machine in log order, once per process, unless a restored snapshot covers them. A local
+ * `propose` resolves with the result of `apply` for its entry, so a proposer always reads its own write.
  */
 import type { LifelineEnd } from '../lib/cluster-protocol/lifeline.ts';
 import type { MembershipChange, Peer } from './core/types.ts';
@@ -44,9 +44,9 @@ export interface StateMachine<Result> {
 export type ProposalErrorCode =
   /** The proposal will never be committed, so a retry is safe. */
   | 'refused'
-  /** Too many proposals are in flight. The proposal will never be committed; retry later. */
+  /** Too many proposals or reads are in progress. A rejected proposal will never be committed; retry later. */
   | 'overloaded'
-  /** No leader accepted the proposal before the deadline. It will never be committed. */
+  /** No leader accepted the proposal or confirmed the read in time. A rejected proposal will never be committed. */
   | 'no-leader'
   /** `unknown`: the proposal may or may not be committed. Read before retrying. */
   | 'unknown'
@@ -64,7 +64,7 @@ export class ProposalError extends Error {
 
 export interface CallOptions {
   signal?: AbortSignal | undefined;
-  /** Default {@link defaultProposalTimeoutMs}, plus the time of a few synced writes on a slow disk. */
+  /** The default is {@link defaultProposalTimeoutMs} plus the time of a few synced writes, up to a fixed maximum. */
   timeoutMs?: number | undefined;
 }
 
@@ -103,7 +103,10 @@ export interface RaftStatus extends Leadership {
 
 /** A member's measurements of its disk and links, refreshed every quarter of a second. */
 export interface RaftHealth {
-  /** The peers that were recently refused because they use a member's ID with the wrong address or disk. */
+  /**
+   * Why writes through this member fail: as leader it cannot commit, its link to the leader is down, or replication
+   * from the leader has stalled. Undefined otherwise, and while no leader is known.
+   */
   readonly problem?: string | undefined;
   /** Slow disks and bad links, in sentences for operators. */
   readonly warnings: readonly string[];
@@ -148,7 +151,10 @@ export interface RaftMember extends Peer {
   readonly promote?: boolean;
 }
 
-/** A removed member. Unless it is refused, its certificate can still be used to claim any member ID. */
+/**
+ * Identifies the certificate of a removed member. Unless it is refused, that certificate can still be used to claim any
+ * member ID.
+ */
 export interface RemovedPeer {
   /** The common name in its certificate. */
   readonly commonName: string;
@@ -203,7 +209,8 @@ export interface RaftNodeOptions {
   readonly dataDir: string;
   /**
    * A random ID of the data directory, regenerated whenever the data is lost. A member that was added with a disk ID is
-   * refused if it presents a different one. By default there is no disk ID, as in older versions.
+   * refused if it presents a different one, unless its configuration may be newer than the peer's. By default there is
+   * no disk ID.
    */
   readonly disk?: string;
   readonly listen: { readonly host: string; readonly port: number };
@@ -224,13 +231,16 @@ export interface RaftNodeOptions {
    */
   readonly snapshotEveryEntries?: number;
   readonly snapshotEveryBytes?: number;
-  /** The number of entries retained before a snapshot for lagging followers; default 5,000. */
+  /**
+   * The minimum number of entries that routine compaction retains before a snapshot; default 5,000. More are retained,
+   * up to a limit, while a lagging follower needs them.
+   */
   readonly keptEntries?: number;
   /** How long a learner must be caught up before it is promoted automatically; default 1,000. */
   readonly autopilotStableMs?: number;
   /**
    * The rate limit for writing a snapshot or sending it to a peer; default 64 MiB per second. Sending drops to a
-   * quarter while entries for that peer are queued.
+   * quarter while entries are queued faster than that peer reads them.
    */
   readonly snapshotBytesPerSecond?: number;
   /** The pause between two scrubs (checks for damage) of the log and the snapshot; default 10 minutes. */

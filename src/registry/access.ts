@@ -36,8 +36,8 @@ export interface RegistryAccess<User extends RegistryUser = RegistryUser> {
 /** The user for whom the registry acts in one request. */
 export interface RegistryActor {
   /**
-   * The writer for this request. Its writes skip authorization, which has already happened, and pass admission as the
-   * user.
+   * The catalog writer for this request. Its writes skip authorization, which has already happened, and pass admission
+   * as the user.
    */
   readonly writer: CatalogWriter;
   /** Whether the pod's own credentials allow the pull. Only such a pod protects an image from deletion. */

@@ -26,7 +26,6 @@ export function digestOf(algorithm: Algorithm, content: Uint8Array): Digest {
   return finish(algorithm, createHash(algorithm).update(content));
 }
 
-/** Finalizes the hash and returns its digest. */
 export function finish(algorithm: Algorithm, hash: Hash): Digest {
   return `${algorithm}:${hash.digest('hex')}`;
 }

@@ -9,7 +9,7 @@ import type { Repository } from './repository.ts';
 
 /**
  * Describes the first pod or workload that is in the image's namespace, has pulled the image, or may pull it. One in
- * another namespace is named only if the actor may see it.
+ * another namespace is named only if the actor may see it. Without an actor, any use counts and is named.
  */
 export async function firstHolder(
   uses: readonly Use[],

@@ -36,7 +36,7 @@ export interface HoldingsOptions {
   readonly client: ApiClient;
   readonly catalog: Catalog;
   readonly blobs: KeptBlobs;
-  /** Returns all pods known to this master. */
+  /** Returns the pods whose images are protected from deletion. */
   readonly pods: UsingPods;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -89,7 +89,10 @@ export class Holdings {
     return this.catalog.blob(namespace, digest);
   }
 
-  /** Whether a node still has the blob. With `hold`, also records a hold for a push. */
+  /**
+   * Whether a ready node confirms that it still has the blob, which is then pinned. With `hold`, also records a hold
+   * for a push.
+   */
   async confirm({ namespace, name }: Repository, { spec }: ImageBlob, hold: boolean): Promise<boolean> {
     if ((await this.blobs.pin(spec)).length === 0) return false;
     if (hold) await this.catalog.changeBlob(namespace, spec.digest, (before) => before && this.#held(before, name));
@@ -125,7 +128,7 @@ export class Holdings {
     return this.blobs.append(upload, offset, limitedSource, signal);
   }
 
-  /** Completes an upload. On return, all copies are on disk and the blob is recorded. */
+  /** Completes an upload. On return, the blob is on at least one node's disk and is recorded with a hold. */
   async commit({ namespace, name }: Repository, upload: string, digest: Digest): Promise<void> {
     const kept = await this.blobs.commit(upload, digest);
     await this.#add(namespace, name, kept);
@@ -154,7 +157,7 @@ export class Holdings {
     return false;
   }
 
-  /** Records a blob that is already on nodes. Returns false if no node has it any more. */
+  /** Records a blob that is already on nodes. Returns false if no ready node confirms that it has the blob. */
   async adopt({ namespace, name }: Repository, blob: KeptBlob): Promise<boolean> {
     const nodes = await this.blobs.pin(blob);
     if (nodes.length > 0) await this.#add(namespace, name, { ...blob, nodes });
@@ -162,7 +165,7 @@ export class Holdings {
   }
 
   /**
-   * Returns false if the blob does not exist.
+   * Removes the namespace's record of the blob. Returns false if there is none.
    *
    * @throws RegistryError DENIED if an image references it
    */
@@ -184,7 +187,7 @@ export class Holdings {
   }
 
   /**
-   * Adds a manifest, provided that all its blobs and child manifests exist.
+   * Adds a manifest, provided that its child manifests and blobs exist. Layers with their own URLs may be missing.
    *
    * @throws RegistryError MANIFEST_BLOB_UNKNOWN
    */
@@ -244,7 +247,7 @@ export class Holdings {
     return true;
   }
 
-  /** Returns the repository's digests that these pods protect, each with a reason that names the pod. */
+  /** Returns the repository's digests that these pods name directly and protect, each with a reason for the user. */
   async usedDigests(repository: Repository, pods: readonly Pod[]): Promise<Map<Digest, string>> {
     const uses = usesOf(pods, repository).filter(({ reference }) => isDigest(reference));
     const used = new Map<Digest, string>();
@@ -256,9 +259,10 @@ export class Holdings {
   }
 
   /**
-   * Removes a manifest and all its tags. Returns false if it does not exist.
+   * Removes a manifest, its tags, and the child manifests and referrers that nothing else needs. Returns false if it
+   * does not exist.
    *
-   * @throws RegistryError DENIED if it is in use
+   * @throws RegistryError DENIED if it is in use, or is part of a tagged index
    */
   async removeManifest(repository: Repository, digest: Digest): Promise<boolean> {
     const image = await this.catalog.image(repository, digest);
@@ -290,7 +294,10 @@ export class Holdings {
     return tags.map(({ spec }) => spec).filter((tag) => digests.has(tag.digest));
   }
 
-  /** Releases the blob holds (see `holds.ts`) of the push that created this image. */
+  /**
+   * Releases the holds (see `holds.ts`) that this repository placed on the image's blobs up to the time when the image
+   * was created.
+   */
   async #releaseHolds({ namespace, name }: Repository, image: Image): Promise<void> {
     const madeMs = Date.parse(String(image.metadata?.creationTimestamp)) + secondMs;
     const isOver = (hold: { repository: string; since: string }) =>

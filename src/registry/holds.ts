@@ -1,7 +1,7 @@
 /** Holds protect a blob during a push, until a manifest references it (`holdings.ts`). Pure. */
 import type { ImageBlob, ImageBlobHold } from '../api/image-registry/types.ts';
 
-/** The maximum time allowed between pushing a layer and pushing its manifest. */
+/** How long a hold protects a blob. If the manifest is pushed later than this, the blob may have been removed. */
 export const holdMs = 3_600_000;
 
 /** Returns the holds that have not expired. */

@@ -14,10 +14,10 @@ const publicRegistries = new Set([
   'registry.k8s.io',
 ]);
 
-/** Returns all pods that have not terminated. */
+/** Returns the pods that may use images. Terminated pods may be included; they are ignored. */
 export type UsingPods = () => readonly Pod[] | Promise<readonly Pod[]>;
 
-/** Returns the full names of all images that the pods specify or run, and the digests in those names. */
+/** Returns the full names of all images that non-terminated pods specify or run, and the digests in those names. */
 export function imagesInUse(pods: readonly Pod[]): Set<string> {
   const found = new Set<string>();
   for (const pod of pods)
@@ -38,8 +38,8 @@ export interface Use {
 }
 
 /**
- * Returns the pods' uses of the repository. Any host except the public registries counts as this registry, because it
- * has many host names and some are known only to a proxy.
+ * Returns the pods' uses of the repository. Any host that is not in `publicRegistries` counts as this registry, because
+ * it has many host names and some are known only to a proxy.
  */
 export function usesOf(pods: readonly Pod[], repository: Repository): Use[] {
   const paths = [fullName(repository), ...(repository.namespace === 'default' ? [repository.name] : [])];

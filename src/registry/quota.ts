@@ -1,4 +1,4 @@
-/** The image storage quota of a namespace. Pure. */
+/** Parses a namespace's image quota, or the size limit of an image cache. Pure. */
 import { parseQuantity } from '../api/meta/quantity.ts';
 import { RegistryError } from './registry-error.ts';
 

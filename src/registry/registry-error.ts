@@ -1,4 +1,7 @@
-/** Registry errors, with the codes of the OCI distribution specification ("Error codes"). */
+/**
+ * Registry errors. The codes are those of the OCI distribution specification ("Error codes"), plus UNAVAILABLE and
+ * UNKNOWN.
+ */
 
 /** The default HTTP status of each code. */
 const statuses = {

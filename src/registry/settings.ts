@@ -18,7 +18,7 @@ const dockerHub = 'docker.io';
 const dockerHubServer = 'registry-1.docker.io';
 
 export interface RegistrySettings {
-  /** The number of nodes that store each blob. */
+  /** The wanted number of nodes that store each blob. */
   readonly copies: number;
   readonly caches: readonly CacheSettings[];
 }
@@ -41,7 +41,7 @@ export async function readSettings(client: ApiClient): Promise<RegistrySettings>
   const found = await client
     .get<TypedObject & ImageRegistry>(registryResources.registries, { name: registryName }, options)
     .catch((error: unknown) => {
-      // Uses the defaults if the object was deleted, or the cluster has not created it yet.
+      // Use the defaults if the object was deleted, or the cluster has not created it yet.
       if (isReason(error, 'NotFound')) return undefined;
       throw error;
     });

@@ -1,6 +1,7 @@
 /**
- * The binding cycle: Reserve, Permit, PreBind, Bind, PostBind. Pods that are decided together are bound in one batch.
- * Binding is asynchronous, so the next pods are decided meanwhile.
+ * The binding cycle: Reserve, Permit, PreBind, Bind, PostBind. Pods of one profile that are decided together are bound
+ * in one batch; a pod that waits for Permit or PreBind is bound on its own. Binding is asynchronous, so the next pods
+ * are decided meanwhile.
  */
 import type { SchedulingCore } from './core.ts';
 import type { Framework } from './framework/framework.ts';
@@ -16,7 +17,7 @@ export interface BinderHandlers {
   failed(placement: Placement, error: Error): void;
   /** Called when the pod starts to wait for Permit or PreBind. `ended` resolves when the wait is over. */
   waits?(placement: Placement, ended: Promise<unknown>): void;
-  /** Called if a Permit plugin refuses the pod. */
+  /** Called if a Permit plugin refuses the pod, or if its node no longer exists when a Permit plugin is due. */
   refused(placement: Placement, reason: string): void;
 }
 

@@ -1,4 +1,4 @@
-/** Under any sequence of changes, no node is overcommitted and no schedulable pod stays pending. */
+/** Checks, for random sequences of changes, that no node is overcommitted and no schedulable pod stays pending. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { PodSpec } from '../api/generated/types/core-v1.ts';

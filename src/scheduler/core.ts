@@ -20,12 +20,18 @@ import type { Hopeless } from './parked.ts';
 import { SchedulingQueue } from './queue.ts';
 import type { Labels, NodeFacts, NodeInfo, PodInfo } from './types.ts';
 
-/** The outcome for a pod that currently fits on no node. */
+/**
+ * The outcome for a pod that is not placed in this attempt, for example because it fits on no node or its gang is
+ * incomplete.
+ */
 export interface Unplaced {
   readonly pod: PodInfo;
   readonly nodeName?: undefined;
   readonly message: string;
-  /** The node that the pod may use once the victims are gone; empty if there is none. */
+  /**
+   * The node that the pod may use once the victims are gone, or once identical nominated pods are placed; empty if
+   * there is none.
+   */
   readonly nominatedNode: string;
   /** The pods to preempt. */
   readonly victims: readonly PodInfo[];
@@ -133,24 +139,24 @@ export class SchedulingCore {
     if (this.cluster.setNamespace(name, labels)) this.#handleEvent({ type: 'namespace-changed' });
   }
 
-  /** Signals the `volume-changed` cluster event. */
   volumeChanged(claim: string | undefined): void {
     this.#handleEvent({ type: 'volume-changed', claim });
   }
 
-  /** Signals the `devices-changed` cluster event. */
   devicesChanged(claim: string | undefined): void {
     this.#handleEvent({ type: 'devices-changed', claim });
   }
 
-  /** Adds or updates an unbound pod. `nominatedNode` comes from its status, as set by a previous scheduler instance. */
+  /**
+   * Adds or updates an unbound pod. `nominatedNode` comes from its status, and is used only when the pod is first seen.
+   */
   setWaiting(pod: PodInfo, nominatedNode = ''): void {
     const known = this.#waiting.get(pod.key);
     this.#waiting.set(pod.key, pod);
     if (known) this.#gangs.delete(known);
     const isHeld = this.profileOf(pod).framework.preEnqueue.some((plugin) => plugin.preEnqueue(pod) !== undefined);
     if (!isHeld) this.#gangs.add(pod);
-    // A change that does not affect scheduling must not requeue an unschedulable pod.
+    // An update that keeps the UID, the shape and the number of scheduling gates must not requeue an unschedulable pod.
     if (known?.uid === pod.uid && known.shape === pod.shape && known.gates.length === pod.gates.length) return;
     this.#nominations.set(pod, known ? (this.#nominations.nodeOf(pod.key) ?? '') : nominatedNode);
     if (isHeld) this.queue.remove(pod.key);
@@ -214,7 +220,10 @@ export class SchedulingCore {
     this.#movedTo('pod-gone', nodeName, pod);
   }
 
-  /** Decides the next pod. Returns undefined if no pod is ready to be tried. */
+  /**
+   * Returns the next outcome: one left from a gang decision, or the decision for the next queued pod. Returns undefined
+   * if no pod is ready to be tried.
+   */
   next(attempt: Attempt = (_, decide) => decide()): Outcome | undefined {
     const decided = this.#decided.shift();
     if (decided) return decided;
@@ -355,7 +364,10 @@ export class SchedulingCore {
     if (this.#followers.wentAhead(pod)) this.#wake();
   }
 
-  /** Places enough members to reach the gang's minimum, or none. */
+  /**
+   * Places every pending member that fits if that reaches the gang's minimum, and otherwise none. It may first return a
+   * question for the extenders.
+   */
   #decideGang(pod: PodInfo, gang: Gang, placedCount: number): Outcome {
     const members = this.#gangs.membersOf(gang).filter(({ key }) => !this.cluster.isPlaced(key));
     const missing = gang.least - placedCount - members.length;

@@ -18,7 +18,10 @@ export interface Gang {
   readonly matcher: PodMatcher;
 }
 
-/** The plugin that refuses an incomplete group. No cluster event helps; only the arrival of another member does. */
+/**
+ * The plugin to which the refusal of an incomplete group is attributed. No cluster event requeues the group's pods;
+ * they are decided again when another member arrives.
+ */
 export const incompleteGang = definePlugin({ name: 'PodGroup', curedBy: [] });
 
 export function gangOf({ namespace, labels }: PodShape): Gang | undefined {
@@ -33,7 +36,7 @@ export function gangOf({ namespace, labels }: PodShape): Gang | undefined {
   return { id: `${namespace}/${name}`, name, least, matcher };
 }
 
-/** The pending members of each gang, in arrival order. */
+/** The pending members of each gang, in the order in which they were added or last updated. */
 export class Gangs {
   readonly #members = new Map<string, Map<string, PodInfo>>();
 

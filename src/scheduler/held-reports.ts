@@ -1,6 +1,6 @@
 /**
- * Defers the reports of why pods are pending until the schedulable pods are placed. Each report is a write, and a pod
- * that is placed meanwhile needs none.
+ * Defers the reports of why pods are pending until the scheduler is idle, for at most about {@link longestHoldMs}. Each
+ * report is a write, and a pod that is placed meanwhile needs none.
  */
 
 import { Debounce } from '../lib/async/debounce.ts';
@@ -9,7 +9,7 @@ import type { Clock } from '../lib/clock.ts';
 const lookAgainMs = 100;
 /** After this time the reports are sent, however busy the scheduler is. */
 export const longestHoldMs = 10_000;
-/** The maximum number of reports in flight. */
+/** The maximum number of held reports that are sent concurrently. */
 const maxInFlight = 64;
 
 export class HeldReports {

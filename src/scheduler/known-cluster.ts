@@ -111,8 +111,8 @@ export class KnownCluster {
   }
 
   /**
-   * Attaches the active scheduler until the informers stop. Resolves to true when they have synced, or false if they
-   * stopped first.
+   * Attaches the active scheduler. Resolves to true when the informers have synced, or false if they stopped first. It
+   * does not wait for the device informers, which start on demand.
    */
   async ledBy(leader: Decides, signal?: AbortSignal): Promise<boolean> {
     this.#leader = leader;
@@ -156,7 +156,7 @@ export class KnownCluster {
     else if (pod.spec?.nodeName) {
       const shape = old && (this.core.waitingPod(key) ?? this.core.cluster.placed(key))?.shape;
       this.core.setBound(this.#reader.read(pod, shape && keepsSpec(pod, old, shape) ? shape : undefined));
-      // On a replica that does not lead, stop timing the pod: the leader's scheduler has bound it.
+      // A replica that does not lead never calls `metrics.bound`, so it stops timing the pod here.
       if (!this.#leader) this.metrics.gone(key);
     } else if (!isOurs || pod.metadata?.deletionTimestamp) this.#podGone(key);
     else this.#podWaits(pod);

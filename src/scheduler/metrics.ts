@@ -53,7 +53,10 @@ const outcomeOf = (profile: string, name: Result): Outcome => ({
   durations: attemptDurations.with(profile, name),
 });
 
-/** A decision. Its pod determines the `profile` label. */
+/**
+ * The result of a scheduling attempt. `nodeName` is absent if the pod was not placed. The pod's scheduler name is the
+ * `profile` label.
+ */
 interface Decided {
   readonly pod: PodInfo;
   readonly nodeName?: string | undefined;

@@ -28,7 +28,7 @@ export class NominatedDependents {
     return true;
   }
 
-  /** Whether at least one of this shape's `nominated` pods is not waiting for the others. */
+  /** Whether at least one of this shape's `nominated` pods is not waiting for the others, or is due for a retry. */
   canMove(shape: PodShape, nominated: number): boolean {
     return nominated > (this.#due.has(shape) ? 0 : (this.#byShape.get(shape)?.size ?? 0));
   }

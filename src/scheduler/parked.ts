@@ -1,7 +1,7 @@
 /**
- * The unschedulable pods. Identical pods form a group and share one verdict, until an event may change it. One pod is
- * then retried, and the next follows only if that one was placed. A thousand identical pending pods thus cost little
- * more than one.
+ * Holds the unschedulable pods. Identical pods form a group and usually share one verdict. When an event may change it,
+ * one pod is retried, and the next follows if that one is placed or deleted. A thousand identical pending pods thus
+ * cost little more than one.
  */
 import { type ClusterEvent, mayBeCured, type Plugin } from './framework/plugin.ts';
 import type { PodInfo } from './types.ts';
@@ -19,7 +19,7 @@ export interface Hopeless {
 
 interface Group<W> extends Hopeless {
   readonly shapeId: string;
-  /** False while one member is being retried and its result is unknown. */
+  /** False if the verdict holds only for the pod that received it, or if an event may have changed it since. */
   isShared: boolean;
   readonly pods: Map<string, W>;
   readonly sinceMs: number;
@@ -48,7 +48,9 @@ export class Parked<W extends { readonly pod: PodInfo }> {
     return this.#groupOf.get(key)?.pods.get(key);
   }
 
-  /** Returns the verdict on an identical pod, unless an event since then may have changed it. */
+  /**
+   * Returns the verdict on an identical pod, if that verdict can be shared and no event since then may have changed it.
+   */
   known(pod: PodInfo): Hopeless | undefined {
     const group = this.#groups.get(pod.shape.id);
     return group?.isShared ? group : undefined;
@@ -107,14 +109,14 @@ export class Parked<W extends { readonly pod: PodInfo }> {
     return next;
   }
 
-  /** Removes and returns the pods of all groups parked at or before `sinceMs`. */
+  /** Removes and returns the pods of all groups whose verdict dates from `sinceMs` or earlier. */
   olderThan(sinceMs: number): W[] {
     return [...this.#groups.values()]
       .filter((group) => group.sinceMs <= sinceMs)
       .flatMap((group) => this.#dissolve(group));
   }
 
-  /** When the oldest group was parked; undefined if there is none. */
+  /** The time of the oldest verdict; undefined if no pod is parked. */
   get oldestMs(): number | undefined {
     let oldest: number | undefined;
     for (const { sinceMs } of this.#groups.values()) if (oldest === undefined || sinceMs < oldest) oldest = sinceMs;

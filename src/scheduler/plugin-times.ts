@@ -1,7 +1,7 @@
 /**
- * Measures each plugin's duration at each extension point, under kube-scheduler's metric name. Reading the clock costs
- * more than a filter, so decisions are sampled: all in a quiet cluster, and a few per second in a busy one. PreBind and
- * Bind, which wait for I/O, are always measured.
+ * Measures the duration of plugin calls per extension point, under kube-scheduler's metric name. Reading the clock
+ * costs more than a filter, so decisions are sampled, at most ten per second. PreBind and Bind, which wait for I/O, are
+ * always measured.
  */
 import { metrics } from '../lib/metrics/registry.ts';
 import type { Profile } from './configuration/read.ts';

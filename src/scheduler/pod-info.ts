@@ -10,7 +10,7 @@ import { claimsOf, readShape, relabelled, requiredFeaturesOf, volumeImagesOf } f
 import { resizedRequests } from './resized-requests.ts';
 import type { NodeFacts, PodInfo, PodShape } from './types.ts';
 
-/** The maximum number of cached shapes. Each workload and each unique pod has one shape. */
+/** The maximum number of cached shapes. Identical pods usually share one. */
 const maxShapes = 10_000;
 
 export function podKey(pod: Pod): string {

@@ -18,7 +18,8 @@ import type { AffinityTerm, ClaimUse, ExtendedRequest, HostPort, Labels, PodShap
 export const schedulerName = 'default-scheduler';
 
 /**
- * The requests that scoring assumes for a pod that has none, so that such pods are spread too: 100 millicores, 200 MiB.
+ * The request that scoring assumes for a pod that requests no CPU (100 millicores) or no memory (200 MiB), so that such
+ * pods are spread too.
  */
 const assumedCpuMillicores = 100;
 const assumedMemoryBytes = 200 * 1024 * 1024;

@@ -24,9 +24,11 @@ interface Waiting {
   pod: PodInfo;
   attempts: number;
   sequence: number;
-  /** When the pod's last attempt ended. */
+  /** When the pod's last attempt ended, or 0 if `add` has just activated it. */
   triedAtMs: number;
-  /** The node on which pods were preempted for this pod. The pod waits only for those victims, without a backoff. */
+  /**
+   * The node on which pods were preempted for this pod, or an empty string. A nominated pod is woken without a backoff.
+   */
   nominatedNode: string;
   /** When the pod's backoff ends. */
   dueAtMs: number;
@@ -84,8 +86,8 @@ export class SchedulingQueue {
   }
 
   /**
-   * Removes up to `limit` active pods, best first. They stay out of the queue until {@link retry}, {@link park},
-   * {@link nominate} or {@link add}.
+   * Removes up to `limit` active pods, best first. Each counts as being tried until {@link done}, {@link retry},
+   * {@link park} or {@link nominate}.
    */
   pop(limit: number): PodInfo[] {
     const chosen: PodInfo[] = [];
@@ -101,7 +103,10 @@ export class SchedulingQueue {
     return chosen;
   }
 
-  /** Forgets a pod that was placed or deleted. Returns its number of attempts. */
+  /**
+   * Ends the attempt on a popped pod, for example because it was placed or deleted. Returns its number of attempts, or
+   * 0 if it was not being tried.
+   */
   done(key: string): number {
     const attempts = this.#tried.get(key)?.attempts ?? 0;
     this.#tried.delete(key);
@@ -121,8 +126,8 @@ export class SchedulingQueue {
   }
 
   /**
-   * Holds a pod until its victims leave the node. It keeps its queue position, ahead of the pods that must respect its
-   * nomination.
+   * Holds a pod until a pod leaves its nominated node, any node changes, or `unschedulableRetryMs` passes. It keeps its
+   * queue position, ahead of the pods that must respect its nomination.
    */
   nominate(pod: PodInfo, nominatedNode: string): void {
     const { sequence = this.#sequence++ } = this.#tried.get(pod.key) ?? {};
@@ -144,16 +149,15 @@ export class SchedulingQueue {
   }
 
   /**
-   * Retries the parked pods that the event may have helped, after their remaining backoff. Without an event, retries
-   * all.
+   * Retries the pods that the event may have helped: nominated pods at once, and parked pods usually after their
+   * remaining backoff. Without an event, it retries all of them.
    */
   clusterChanged(event?: ClusterEvent): void {
     if (event?.type === 'pod-gone') this.wakeNominated(event.node.name);
     else if (!event || event.type === 'node-changed')
       for (const nodeName of [...this.#nominated.keys()]) this.wakeNominated(nodeName);
     const cured = event ? this.#unschedulable.curedBy(event) : this.#unschedulable.olderThan(Number.POSITIVE_INFINITY);
-    // Skip the backoff when the pod's own claim changed: that is the event it was waiting for, so a retry should
-    // succeed.
+    // Skip the backoff when a specific claim changed, because that is usually the event that the pod was waiting for.
     const isAwaited = event?.type === 'volume-changed' && event.claim !== undefined;
     for (const waiting of cured) {
       if (isAwaited) this.#activate(waiting);

@@ -1,4 +1,7 @@
-/** Reports scheduling results to users: events, the PodScheduled condition and the nominated node. */
+/**
+ * Reports scheduling results to users through events, the PodScheduled condition and the nominated node. It also
+ * deletes the victims of a preemption.
+ */
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import { timestampOf } from '../api/meta/timestamp.ts';
 import { ApiError, isReason } from '../api/status.ts';
@@ -14,7 +17,7 @@ export class Reports {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #events = new Map<string, EventRecorder>();
-  /** For each pod UID with a status write in flight, the status to write next. */
+  /** For each pod UID with a status write in flight, the status to write next, or undefined if none is queued. */
   readonly #next = new Map<string, object | undefined>();
 
   constructor(context: LeaderContext, clock: Clock, logger: Logger) {

@@ -5,9 +5,9 @@ import { podRequests, type Resources } from '../api/meta/pod-resources.ts';
 type List = ContainerStatus['allocatedResources'];
 
 /**
- * Returns the maximum of the requested, allocated and actual resources, so that a shrinking pod's capacity is not
- * reused before it is free. An infeasible resize is never granted, so its spec does not count. Returns undefined if the
- * result equals the spec.
+ * Returns the pod's requests with CPU and memory set to the maximum of the requested, allocated and actual amounts, so
+ * that a shrinking pod's capacity is not reused before it is free. An infeasible resize is never granted, so its spec
+ * does not count. Returns undefined if the result equals the spec, or if the pod cannot have been resized.
  */
 export function resizedRequests({ metadata, spec, status }: Pod): Resources | undefined {
   // A resize increments the generation, so most pods return here.

@@ -1,6 +1,6 @@
 /**
- * The leader's scheduler. The core decides one pod at a time from the cached cluster state. The pods decided in one
- * time slice are bound in a batch, while the next ones are decided.
+ * The leader's scheduler. The core decides one pod at a time from the cached cluster state. Decided pods are usually
+ * bound in batches, while the next ones are decided.
  */
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import { isReason } from '../api/status.ts';
@@ -23,11 +23,17 @@ import type { PodInfo } from './types.ts';
 
 export { schedulerName } from './pod-shape.ts';
 
-/** The longest time that a decided pod waits for more pods to join its batch. */
+/** The longest wait for background work while a batch of bindings is gathered, or while victims are being deleted. */
 const gatherMs = 250;
-/** A busy master binds at most once in this interval, so that pods that arrive one by one also share Raft rounds. */
+/**
+ * A busy master starts at most one gathered batch of bindings in this interval, so that pods that arrive one by one
+ * also share Raft rounds.
+ */
 const busyPaceMs = 100;
-/** Bindings are not batched for this long after a takeover, because the pods have already waited for a leader. */
+/**
+ * For this long after a takeover, bindings do not wait for a larger batch, because the pods have already waited for a
+ * leader.
+ */
 const hurryMs = 1_000;
 
 /** A pod that waits this long for volumes or devices gets a nominated node, for autoscalers and the next leader. */
@@ -45,7 +51,10 @@ const written = [
   resources.resourceClaims,
 ];
 
-/** Whether the scheduler writes this resource. A new leader must see all of its predecessor's writes to these. */
+/**
+ * Whether the scheduler both caches and writes this resource. A new leader must see all of its predecessor's writes to
+ * these.
+ */
 export function isWrittenByScheduler({ group, resource }: GroupVersionResource): boolean {
   return written.some((one) => one.group === group && one.resource === resource);
 }

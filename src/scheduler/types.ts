@@ -19,7 +19,7 @@ export interface Amounts {
 
 export interface ClaimUse {
   readonly name: string;
-  /** Whether the claim is created for this pod alone. */
+  /** Whether the claim comes from a generic ephemeral volume, and so is created for this pod alone. */
   readonly isEphemeral: boolean;
 }
 
@@ -60,7 +60,10 @@ export interface SpreadConstraint {
   readonly honorsTaints: boolean;
 }
 
-/** All properties of a pod that affect scheduling. Identical pods, such as those of one owner, share a shape. */
+/**
+ * The scheduling properties that identical pods, such as those of one owner, can share. Per-pod state, such as
+ * scheduling gates, is in `PodInfo`.
+ */
 export interface PodShape {
   /** An ID that is equal only for identical pods. */
   readonly id: string;
@@ -134,7 +137,7 @@ export interface NodeFacts {
   readonly unschedulable: boolean;
   readonly declaredFeatures: readonly string[];
   readonly allocatable: Amounts;
-  /** The maximum number of pods. */
+  /** The maximum number of pods; infinite if the node reports no limit. */
   readonly maxPods: number;
   /** The sizes of the node's images in bytes, by name. */
   readonly images: ReadonlyMap<string, number>;

@@ -66,7 +66,7 @@ export function hearMasters(
   };
 }
 
-/** Returns the leader. If several masters claim to lead, the highest term wins. */
+/** Returns the responding master that claims to lead, if any. If several do, the highest term wins. */
 export function leaderAmong(heard: HeardMasters['heard']): HeardMaster | undefined {
   return heard.filter((status) => status?.role === 'leader').sort((a, b) => (b!.term ?? 0) - (a!.term ?? 0))[0];
 }

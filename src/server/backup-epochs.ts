@@ -84,8 +84,8 @@ export function newestOfEpochs(backups: readonly EpochBackup[]): EpochBackup[] {
 }
 
 /**
- * Returns the newest backup of each epoch that competes with `epoch`: a later epoch, or an earlier one that still wrote
- * backups after `epoch` began. Pure.
+ * Returns the backup with the highest revision of each epoch that competes with `epoch`: a later epoch, or an earlier
+ * one that still wrote backups after `epoch` began. Pure.
  */
 export function rivalEpochs(backups: readonly EpochBackup[], epoch: number): EpochBackup[] {
   const lower = backups.flatMap((one) => (typeof one.epoch === 'number' && one.epoch < epoch ? one.epoch : []));

@@ -1,6 +1,7 @@
 /**
  * Scheduled backups, taken by the leader. The loop reads its history from the destination, so a new leader continues
- * the schedule and an emptied destination is filled at once. Only undamaged backups of the cluster's epoch count.
+ * the schedule and an emptied destination gets a backup at the next check. Backups known to be damaged or of another
+ * epoch do not count.
  */
 import {
   type BackupTarget,
@@ -117,8 +118,8 @@ export function startBackupLoop(
   const plan = async (): Promise<number> => {
     const { past, own, damaged } = await survey(counted.slice(-1));
     const lastMs = own.length === 0 ? undefined : Math.max(...own.map(({ takenAt }) => Date.parse(takenAt)));
-    // `notBefore` applies only while the destination has no backups of this cluster, because a restored cluster may
-    // have inherited it from the original.
+    // `notBefore` applies only while `past` holds no backup with this cluster ID, because a restored cluster may have
+    // inherited it from the original.
     const notBefore = past.length === 0 ? options.notBefore : undefined;
     if (lastMs !== undefined) status.lastAt = new Date(lastMs).toISOString();
     else if (damaged.length > 0) delete status.lastAt;

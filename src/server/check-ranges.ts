@@ -1,4 +1,7 @@
-/** Validates the CIDR ranges in a master's configuration. They must not overlap or contain a master's address. Pure. */
+/**
+ * Validates the CIDR ranges in a master's configuration. They must be well formed, must not overlap or contain a
+ * master's address, and the IPv4 pod range must hold a node's range. Pure.
+ */
 import { isIP, isIPv4 } from 'node:net';
 import { rangeContains, rangesOverlap } from '../network/range.ts';
 import type { MasterConfig } from './config.ts';

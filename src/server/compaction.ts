@@ -40,8 +40,8 @@ class AgeSchedule {
   #intervalEndsMs: number;
   #due = 0;
   /**
-   * Whether etcd clients have stored keys. It stays true after their last key is deleted, because they may need its
-   * history.
+   * Whether etcd clients have stored keys. After their last key is deleted, it stays true until the master restarts,
+   * because they may need the key's history.
    */
   #hasClients = false;
 
@@ -133,7 +133,10 @@ function hasClientKeys(store: Pick<Store, 'range'>): boolean {
   return clientRanges.some((range) => store.range({ ...range, ...options }).items.length > 0);
 }
 
-/** Returns the revision to compact to, or undefined while history is within its budget. */
+/**
+ * Returns the revision to compact to, or undefined if the size of the history calls for no compaction. During an alarm,
+ * stricter rules replace the usual budget.
+ */
 export function targetBySize(revision: number, compactedRevision: number, usage: StoreUsage): number | undefined {
   const { bytes, liveBytes, historyBytes, quotaBytes, alarm } = usage;
   if (historyBytes === 0 || revision <= compactedRevision) return undefined;

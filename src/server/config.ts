@@ -86,7 +86,10 @@ export interface MasterConfig {
   /** The cloud provider: a program that serves `trimast.cloud.v1`. */
   readonly cloud?: CloudConfig;
   readonly nodeLifecycle?: {
-    /** A node becomes NotReady this long after its last heartbeat. Default 10,000. */
+    /**
+     * A node becomes NotReady this long after its last heartbeat; above 200 nodes it can take up to twice as long.
+     * Default 10,000.
+     */
     readonly graceMs?: number;
     /**
      * Pods with the default tolerations are evicted from a node that has been NotReady for this long. It also caps
@@ -101,9 +104,15 @@ export interface MasterConfig {
   readonly lifelinePort?: number;
   /** The interval between scrubs, which check the local log, snapshot and state for corruption. Default 10 minutes. */
   readonly scrubPauseMs?: number;
-  /** The shortest election timeout; the longest is twice that. Default 150. */
+  /**
+   * The base election timeout: a follower waits one to two times this long. The timeout grows on slow links and disks.
+   * Default 150.
+   */
   readonly electionTimeoutMs?: number;
-  /** Writes that add data are refused at this size of the store. Default: derived from the memory limit. */
+  /**
+   * At this size of the store, history included, creates and large updates are refused. Default: derived from the
+   * memory limit.
+   */
   readonly storeQuotaBytes?: number;
   /** Scheduled backups, taken by the leader. */
   readonly backup?: BackupConfig;
@@ -112,8 +121,8 @@ export interface MasterConfig {
   /** A KubeSchedulerConfiguration file. If absent, the default profile applies. */
   readonly schedulerConfigFile?: string;
   /**
-   * Components that the leader does not run because external ones replace them: `scheduler`, `controllers`, or single
-   * controllers by name.
+   * Components that the leader does not run, usually because external ones replace them: `scheduler`, `controllers`, or
+   * single controllers by name.
    */
   readonly disable?: readonly string[];
   /** Settings for the member certificates that this master signs. */
@@ -146,7 +155,7 @@ export interface CloudConfig {
 }
 
 export interface BackupConfig {
-  /** `6h`, or five cron fields in UTC such as `30 3 * * *`. */
+  /** An interval such as `6h`, or a cron schedule in UTC such as `30 3 * * *` or `@daily`. */
   readonly schedule: string;
   /** A directory (shared, or local to each master), or `s3://bucket/prefix`. */
   readonly to: string;
@@ -163,6 +172,9 @@ export interface BackupConfig {
   readonly notBefore?: string;
   /** Default zstd. */
   readonly compression?: Compression;
-  /** The endpoint, region and credentials file. Absent values come from the `AWS_*` environment variables. */
+  /**
+   * The endpoint, region, credentials file and CA file. Absent values come from the `AWS_*` environment variables, or
+   * else from defaults.
+   */
   readonly s3?: S3Options;
 }

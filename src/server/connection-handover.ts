@@ -1,10 +1,10 @@
 /**
  * Keeps Service connections open when the virtual IP moves to another master.
- *
- * Only the previous holder of the virtual IP has the conntrack entries that map existing connections to their pods, and
- * it keeps translating them after it has lost the address. The new holder therefore forwards to it every TCP segment
- * that belongs to no local connection. Replies go from the previous holder directly to the client. Once the previous
- * holder's machine stops responding, the rule is removed, so that clients get a reset instead of a timeout.
+ *  Only the previous holder of the virtual IP has the conntrack entries that map existing connections to their pods,
+ *  and it keeps translating them after it has lost the address. The new holder therefore forwards to it the non-SYN TCP
+ *  segments that belong to no local connection, except on the masters' own ports. Replies go from the previous holder
+ *  directly to the client. The rule is removed after about ten minutes, or once the previous holder's machine stops
+ *  responding, so that clients get a reset instead of a timeout.
  */
 import { lookup } from 'node:dns/promises';
 import { connect, isIPv6 } from 'node:net';
@@ -60,8 +60,8 @@ export function handoverScript({ address, ownPorts }: Omit<Handover, 'previous'>
 }
 
 /**
- * Resolves when the rule is installed, and removes it later in the background. Never rejects, because a failure must
- * not prevent the move of the virtual IP.
+ * Installs the forwarding rule, and removes it later in the background. If the previous holder's address is unknown, it
+ * only removes any old rule. Never rejects, because a failure must not prevent the move of the virtual IP.
  */
 export async function takeOverConnections(handover: Handover, context: HandoverContext): Promise<void> {
   const { address, previous } = handover;
@@ -84,8 +84,8 @@ export async function takeOverConnections(handover: Handover, context: HandoverC
 }
 
 /**
- * Resolves a host name. Returns undefined if the host has no address of that family, or if the lookup takes over 200
- * ms.
+ * Resolves a host name. Returns undefined if the lookup fails, finds no address of that family, takes over 200 ms or is
+ * aborted.
  */
 async function resolve(host: string, family: 4 | 6, { clock, signal }: HandoverContext): Promise<string | undefined> {
   const found = await Promise.race([lookup(host, { family }).catch(() => undefined), delay(clock, 200, signal)]);

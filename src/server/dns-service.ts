@@ -54,7 +54,8 @@ export function dnsService(serviceCidr: string): Service {
 
 /**
  * Returns the address at `offset` in a range: 10 gives `10.96.0.10` in `10.96.0.0/16`, and `fd00:1::a` in
- * `fd00:1::/108`. The last component must not overflow.
+ * `fd00:1::/108`. The last component must not overflow, and the result is exact for IPv6 only if the base address ends
+ * in `::`.
  */
 export function addressAt(range: string, offset: number): string {
   const [base = ''] = range.split('/');

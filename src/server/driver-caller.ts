@@ -13,7 +13,10 @@ const answerTimeoutMs = 130_000;
 
 export interface DriverCallerOptions {
   readonly agents: Pick<AgentClient, 'get'>;
-  /** @throws ApiError NotFound */
+  /**
+   * Returns the Node with this name.
+   * @throws ApiError NotFound
+   */
   readonly findNode: (name: string) => Promise<Node>;
 }
 

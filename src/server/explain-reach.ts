@@ -15,7 +15,10 @@ import { type NetworkResource, NetworkView, type ToldObject } from '../network/v
 const maxPods = 20;
 const serviceLabel = 'kubernetes.io/service-name';
 
-/** @throws ApiError */
+/**
+ * Explains whether the source can reach the Service.
+ * @throws ApiError if a required object cannot be read or the target is unknown
+ */
 export async function explainReach(
   client: Pick<ApiClient, 'get' | 'list'>,
   { namespace, service: name, from, port, protocol = 'tcp' }: ReachQuestion,

@@ -116,7 +116,10 @@ export async function ensureKubernetesService(client: ApiClient, config: Service
   );
 }
 
-/** Returns every HOST:PORT of the API, which also serves the image registry. */
+/**
+ * Returns the HOST:PORT of the virtual IP, of each of `apiNames` and of each master. The API also serves the image
+ * registry there.
+ */
 function apiHosts({ members, network, apiNames = [] }: ServiceConfig): string[] {
   const masters = members.map(({ apiAddress }) => apiAddress);
   const { port } = splitAddress(masters[0]!);
@@ -129,7 +132,10 @@ interface ServiceConfig {
   readonly members: readonly { readonly apiAddress: string; readonly ready?: boolean | undefined }[];
   readonly network: MasterConfig['network'];
   readonly apiNames?: readonly string[] | undefined;
-  /** The resolved address of each host name. Absent if all hosts are IP addresses. */
+  /**
+   * The IP address of each master's host. A host without an entry gets no endpoint. If the map is absent, the hosts are
+   * used as they are.
+   */
   readonly addresses?: ReadonlyMap<string, string>;
 }
 
@@ -148,7 +154,8 @@ export function planKubernetesService(
     .flatMap(({ host }) => (addresses ? (addresses.get(host) ?? []) : host))
     .filter((host) => !isLoopback(host));
   const clusterIP = firstServiceAddress(config);
-  // An EndpointSlice has only one IP family, so the family of the first master's address is used.
+  // An EndpointSlice has only one IP family, so the family of the first usable address is used, or that of the Service
+  // if there is none.
   const isSix = found.length > 0 ? isIPv6(found[0]!) : isIPv6(clusterIP);
   const hosts = [...new Set(found.filter((host) => isIPv6(host) === isSix))].sort();
   // Uses the first master's port, because a Service has only one target port. Masters of a rootless cluster do have

@@ -1,11 +1,11 @@
 /**
  * Runs the loops that are active only while this master is leader. Each term of leadership gets its own context: a
- * client whose writes are fenced by the term (the state machine refuses them in any other), and a signal that stops
- * everything that was started.
+ * client whose writes are fenced by the term (the state machine refuses them in any other), and a signal that aborts
+ * when the leadership ends.
  *
  * After a failover, the waiting clients all arrive at once, and the loops must read the whole cluster. To serve clients
- * first, the loops start after a short pause, one at a time. Loops that clients and pods depend on are `urgent` and
- * start at once.
+ * first, the loops start after a short pause and yield to the event loop in between. Loops marked `urgent` start at
+ * once.
  */
 import { delay } from '../client/backoff.ts';
 import type { ApiClient, LeaderContext } from '../client/types.ts';

@@ -10,7 +10,7 @@ export interface Reign {
   readonly term: number;
   readonly leaderId: number;
   readonly fromMs: number;
-  /** Undefined while this member is still the leader. */
+  /** Undefined if the observing master has not seen this leadership end. */
   readonly untilMs?: number | undefined;
 }
 
@@ -65,7 +65,7 @@ export class LeadershipHistory {
 
 /**
  * Merges the histories of several masters. An entry starts when the first master saw that leader. It ends when the last
- * master lost it or the next leader starts. Pure.
+ * master lost contact with it or the next leader started, whichever came first. Pure.
  */
 export function mergeHistories(histories: readonly History[]): History {
   const byTerm = new Map<number, Reign>();

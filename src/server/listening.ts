@@ -1,7 +1,8 @@
 /**
- * Chooses the addresses that a master's ports bind to: `listen` if set, otherwise the advertised address, plus
- * 127.0.0.1 for local programs. A host name binds to all addresses, because it may resolve to the wrong local address
- * (127.0.1.1 on Debian), or not resolve at all during boot.
+ * Chooses the addresses that a master's ports bind to: `listen` if set, otherwise the advertised address. Unless that
+ * is a wildcard or loopback address, 127.0.0.1 is added for local programs. An advertised host name other than
+ * `localhost` binds to all addresses, because it may resolve to the wrong local address (127.0.1.1 on Debian), or not
+ * resolve at all during boot.
  */
 import { existsSync } from 'node:fs';
 import { createServer, isIP, type Socket } from 'node:net';

@@ -1,9 +1,9 @@
 /**
- * `trimast master`: runs one replica of the control plane until SIGTERM.
+ * `trimast master`: runs one replica of the control plane until SIGTERM or SIGINT.
  *
- * A master sets its data aside and is rebuilt from the others only on proof of corruption (`isCorrupt`, or a state hash
- * that a majority of voters contradicts), or after the cluster has replaced its disk or its epoch. Being unreachable,
- * lagging or finding an unknown format never causes a rebuild.
+ * A master sets its data aside and is rebuilt from the others only on evidence that the data is corrupt or superseded:
+ * for example an `isCorrupt` error, a state hash that a majority of voters contradicts, or a disk or epoch that the
+ * cluster has replaced. Merely being unreachable, lagging or finding an unknown format does not cause a rebuild.
  */
 
 import { closeFolder, closeTree } from '../lib/fs/private-directory.ts';
@@ -289,7 +289,10 @@ async function start(
   return master;
 }
 
-/** Prepares the data directory so that the master can request to rejoin. Returns undefined if no rebuild is needed. */
+/**
+ * Returns the pending rebuild, or undefined if there is none. Begins one for a joining master without a log, and moves
+ * the data aside if the rebuild is in the `discard` phase.
+ */
 function beginRebuild(config: MasterConfig, logger: Logger): Rebuild | undefined {
   const { dataDir } = config;
   let rebuild = readRebuild(dataDir);

@@ -1,4 +1,4 @@
-/** Registers the metrics of a master's store and Raft state, which are sampled on each scrape. */
+/** Registers a master's process, build, store and Raft metrics, which are sampled on each scrape. */
 import type { KindRegistry } from '../api/definition.ts';
 import { versionInfo } from '../apiserver/http/discovery-routes.ts';
 import { resourcePrefix } from '../apiserver/keys.ts';

@@ -1,6 +1,6 @@
 /**
- * Assembles a master from its parts (`parts/`). Only this file knows all of them. From the bottom up: the store and
- * Raft, the membership, the API over the store, the ports over the API, and the leader loops.
+ * Assembles a master from its parts (`parts/`). The main layers, from the bottom up, are the store and Raft, the
+ * membership, the API over the store, the ports over the API, and the leader loops.
  */
 
 import { LoopLoad } from '../lib/async/loop-load.ts';
@@ -25,7 +25,10 @@ import { startServing } from './parts/serving.ts';
 import { LiveSettings } from './settings/live-settings.ts';
 
 export interface Master {
-  /** Transfers leadership if this master has it, lets running requests finish, and closes the log. */
+  /**
+   * Drains and stops all parts. A leader first tries to transfer its leadership, and running requests get a short time
+   * to finish.
+   */
   stop(): Promise<void>;
 }
 

@@ -1,7 +1,7 @@
 /** Checks that RocksDB's native module exists for this platform and finds the system libraries that it needs. */
 import { createRequire } from 'node:module';
 
-/** Returns why a master cannot run on this host, or undefined if it can. */
+/** Returns why RocksDB's native module cannot be loaded on this host, or undefined if it loads. */
 export function nativePartProblem(
   machine = `${process.platform}-${process.arch}`,
   load: (name: string) => unknown = loadBuild,

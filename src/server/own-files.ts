@@ -1,6 +1,6 @@
 /**
- * A master that runs under its own account starts only if it can access all of its files. Otherwise an unreadable log
- * would look like a lost disk, and an unreadable epoch file like the first epoch.
+ * A master that runs under its own account starts only if it can read and write its data directory and its own key
+ * files. Otherwise an unreadable log would look like a lost disk, and an unreadable epoch file like the first epoch.
  */
 import { accessSync, constants, readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';

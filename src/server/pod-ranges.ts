@@ -1,4 +1,4 @@
-/** Checks `network.additionalPodCidrs` against the rest of the network settings. Pure. */
+/** Checks `network.additionalPodCidrs` against the other network settings and the reserved address ranges. Pure. */
 import { mergeRanges } from '../network/firewall/merge-ranges.ts';
 import { isIPv6Range, rangesOverlap } from '../network/range.ts';
 import type { MasterConfig } from './config.ts';

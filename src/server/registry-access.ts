@@ -1,7 +1,7 @@
 /**
- * Authentication and authorization for the image registry. It accepts the API's credentials: a client certificate or a
- * token, which may also be the password of any user name, as `docker login` sends it. Permissions are those on
- * `images.registry.trimast.io` in the namespace. A namespace's service accounts may always pull from it.
+ * Authentication and authorization for the image registry. It accepts a client certificate, an API token, or a token
+ * that the registry issued. A token may also be the password of any user name, as `docker login` sends it. Permissions
+ * are those on `images.registry.trimast.io` in the namespace. A namespace's service accounts may always pull from it.
  */
 import type { IncomingMessage } from 'node:http';
 import type { TLSSocket } from 'node:tls';
@@ -34,7 +34,10 @@ interface KnownUser extends UserInfo {
 interface Sealed {
   readonly user: UserInfo;
   readonly endsMs: number;
-  /** The API token for which this token was issued. It is authenticated again on each use, so both expire together. */
+  /**
+   * The API token for which this token was issued, if any. It is authenticated again on each use, so this token cannot
+   * outlive it.
+   */
   readonly bearer?: string | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Lets the registry act for a user. Its writes pass admission as that user, although the user has permissions only on
- * images.
+ * Lets the registry act for a user. Its writes pass admission as that user, although the user may have permissions only
+ * on images.
  */
 import type { Pod, Secret } from '../api/generated/types/core-v1.ts';
 import { isReason } from '../api/status.ts';
@@ -49,7 +49,10 @@ export function accountOf({ metadata, spec }: Pod): UserInfo {
   };
 }
 
-/** The passwords in the pod's pull secrets for the hosts of its images. */
+/**
+ * Returns up to `maxLoginsPerPod` passwords from the pod's pull secrets, for the hosts of its container, init container
+ * and volume images.
+ */
 export async function pullPasswordsOf(client: ApiClient, { metadata, spec }: Pod): Promise<string[]> {
   const images = [...(spec?.containers ?? []), ...(spec?.initContainers ?? [])].map(({ image }) => image);
   const hosts = new Set([...images, ...(spec?.volumes ?? []).map(({ image }) => image?.reference)].map(hostOf));

@@ -62,7 +62,7 @@ export async function answerRemovedLogs(options: RemovedLogsOptions, exchange: E
   const [endpoint] = (await nodesOf(options)).filter(({ nodeName }) => nodeName === node);
   if (!endpoint) throw new ApiError('NotFound', `there is no node "${node}", or it has not reported an address`);
   const known = await podsOn(options, endpoint);
-  // The caller was authorized for a namespace or one pod, so the ID must be checked against those.
+  // The caller may be authorized for only one namespace or pod, so the ID must belong to a pod that the query covers.
   if (!known.some((pod) => pod.id === id && isAskedFor(pod)))
     throw new ApiError('NotFound', `node "${node}" has no log of that pod`);
   const path = `/removedLogs/${encodeURIComponent(id ?? '')}/${encodeURIComponent(container ?? '')}?${query}`;
@@ -86,7 +86,7 @@ async function nodesOf({ client }: RemovedLogsOptions): Promise<Endpoint[]> {
   });
 }
 
-/** Skips nodes that do not respond, since their logs cannot be read anyway. */
+/** Skips nodes whose request fails or times out, so that the other nodes' pods are still listed. */
 async function findPods(options: RemovedLogsOptions): Promise<FoundPod[]> {
   const answers = await Promise.all((await nodesOf(options)).map((one) => podsOn(options, one).catch(() => [])));
   return answers.flat();

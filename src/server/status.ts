@@ -20,10 +20,7 @@ export interface MasterStatus {
   readonly lastTerm: number;
   /** The cluster's epoch, which rises on recovery or restore. */
   readonly epoch?: number;
-  /**
-   * The epoch that this master will start as the only voter, once all other masters, which have no data, have adopted
-   * it.
-   */
+  /** The epoch that this master will start as the only voter, once all masters without data have adopted it. */
   readonly proposedEpoch?: number;
   readonly revision: number;
   /** The hash of the whole state. It is equal on replicas at the same applied index. */
@@ -35,7 +32,10 @@ export interface MasterStatus {
   readonly problem?: string;
   /** Warnings, such as a slow disk or bad links to peers. */
   readonly warnings?: readonly string[];
-  /** A description of what fills the store, present from 80 % of its limit. It also appears in `warnings`. */
+  /**
+   * A description of what fills the store, present from 80 % of its limit or while it has an alarm. It also appears in
+   * `warnings`.
+   */
   readonly spaceWarning?: string;
   /** The known problems of replicas, by member ID. */
   readonly problems: Readonly<Record<string, string>>;

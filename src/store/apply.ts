@@ -32,7 +32,7 @@ export type ApplyResult =
 
 /** Receives the side effects of a command. */
 export interface Observer {
-  /** Called for each changed key, in the order of the operations. */
+  /** Called for each change to a key, in the order of the operations. */
   onEvent(event: AppliedEvent): void;
   onLease(change: LeaseChange): void;
   onHashMark(mark: HashMark): void;

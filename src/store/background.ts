@@ -4,7 +4,7 @@ import { StateHash } from './state-hash.ts';
 import { type RevisionHash, StoreError, type Verification } from './types.ts';
 import { isTombstone, type Version } from './version.ts';
 
-/** The size of one slice: about a millisecond of hashing. */
+/** The limits of one slice, which takes about a millisecond to hash. */
 const sliceVersions = 1_024;
 const sliceBytes = 512 * 1024;
 

@@ -34,7 +34,7 @@ export function compressBatch(batch: Uint8Array): Uint8Array {
   return Buffer.concat([head.finish(), zstdCompressSync(batch, { params: quickly, pledgedSrcSize: batch.length })]);
 }
 
-/** Returns the uncompressed length of a log entry's command, whether or not it is a compressed batch. */
+/** Returns the length of a log entry's data: for a compressed batch, its length after decompression. */
 export function plainLength(bytes: Uint8Array): number {
   return bytes[0] === compressedMarker ? readHead(bytes).length : bytes.length;
 }

@@ -65,7 +65,10 @@ export class ByteWriter {
   }
 }
 
-/** Throws StoreError `invalid` for anything that {@link ByteWriter} would not have written. */
+/**
+ * Reads what {@link ByteWriter} writes. Throws StoreError `invalid` for truncated input, and for a number that is too
+ * large or not in its shortest form.
+ */
 export class ByteReader {
   readonly #buffer: Buffer;
   #position = 0;

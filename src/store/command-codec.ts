@@ -125,7 +125,7 @@ export function encodeCommand(command: Command): Uint8Array {
 }
 
 /**
- * The returned values are views into `bytes`; a caller that retains one must copy it.
+ * The byte values in the returned command are views into `bytes`; a caller that retains one must copy it.
  *
  * @throws StoreError invalid, too-large, too-many-operations, duplicate-key
  */

@@ -18,7 +18,9 @@ export type Command = {
 } & (
   | { readonly type: 'transaction'; readonly transaction: Transaction }
   | {
-      /** Makes history before `revision` unreadable, and frees it for a bounded number of keys from `fromKey` on. */
+      /**
+       * Makes history before `revision` unreadable, and frees a bounded amount of it, starting at the key `fromKey`.
+       */
       readonly type: 'compact';
       readonly revision: number;
       readonly fromKey: string;
@@ -150,7 +152,10 @@ function checkValue(key: string, value: Uint8Array): void {
     );
 }
 
-/** Whether either branch of the transaction contains a put, and thus needs space. */
+/**
+ * Whether either branch of the transaction contains a put, directly or in a nested transaction, and thus may need
+ * space.
+ */
 export function puts(transaction: Transaction): boolean {
   return [transaction.success, transaction.failure ?? []].some((branch) =>
     branch.some((one) => one.type === 'put' || (one.type === 'transaction' && puts(one.transaction))),

@@ -19,7 +19,7 @@ export function holds(state: State, compare: Compare): boolean {
 function holdsFor(item: KeyValue | undefined, compare: Compare): boolean {
   switch (compare.target) {
     case 'value':
-      // A missing key has no value, so every comparison of its value is false.
+      // A comparison of a missing key's value is false with every operator, including `!=`.
       return item !== undefined && decide(compare.operator, Buffer.compare(item.value, compare.operand));
     case 'lease': {
       const lease = item?.leaseId ?? 0n;

@@ -1,4 +1,4 @@
-/** The store's entry point. `types.ts` defines its interface, and `createStore` builds one. */
+/** The store's entry point. `createStore` builds a store, and `types.ts` defines its interface. */
 import { randomBytes } from 'node:crypto';
 import type { Clock } from '../lib/clock.ts';
 import type { Proposer, StateMachine } from '../raft/types.ts';
@@ -18,7 +18,10 @@ export type { Quota } from './quota.ts';
 export interface StoreOptions {
   /** Times leases and progress notifications with its monotonic time. Default: the system clock. */
   readonly clock?: Clock | undefined;
-  /** Default: a quarter of the memory beyond 512 MiB, between 32 MiB and 8 GiB; see `defaultQuota`. */
+  /**
+   * The default allows a quarter of the memory beyond 512 MiB, between 32 MiB and 8 GiB, and also limits heap use; see
+   * `defaultQuota`.
+   */
   readonly quota?: Quota | undefined;
   /** Where to spill values that do not fit in memory. By default all values stay in memory. */
   readonly values?: ValueMemoryOptions | undefined;
@@ -36,7 +39,10 @@ export interface CreatedStore {
   readonly stateMachine: StateMachine<ApplyResult>;
   /** Connects the store to Raft. Until then, writes and linearizable reads fail with `unavailable`. */
   attach(proposer: Proposer<ApplyResult>): void;
-  /** Revokes expired leases until the signal aborts. Call it when this replica becomes the leader. */
+  /**
+   * Revokes expired leases and checkpoints the remaining time of the others, until the signal aborts. Call it when this
+   * replica becomes the leader.
+   */
   startLeaseKeeper(options: LeaseKeeperOptions): void;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Finds the ranges that contain a key in O(log n + found). The tree is a treap ordered by range start, in which each
- * node holds the largest end of its subtree. Each range has an ID; an `end` of '' means unbounded.
+ * Finds the ranges that contain a key without scanning all ranges. The tree is a treap ordered by range start, in which
+ * each node holds the largest end of its subtree. Each range has an ID; an `end` of '' means unbounded.
  */
 import { assert } from '../lib/assert.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Combines the lease renewals of one event loop turn into one command, since thousands of clients may each hold a
- * lease.
+ * Combines the unfenced lease renewals of one event loop turn into commands of up to `maxLeasesPerCommand` leases,
+ * since thousands of clients may each hold a lease.
  */
 import { maxLeasesPerCommand } from './limits.ts';
 import { StoreError, type WriteOptions } from './types.ts';
@@ -23,8 +23,8 @@ export class KeepAliveBatcher {
   }
 
   /**
-   * Returns the renewed TTL of each lease. A batched call uses the default proposal timeout; only a fenced call uses
-   * `options`.
+   * Returns the renewed TTL of each lease, or undefined for one that does not exist. Only a fenced call uses `options`;
+   * a batched call has the default proposal timeout and cannot be aborted.
    */
   keepAlive(ids: readonly bigint[], options: WriteOptions): Promise<(number | undefined)[]> {
     if (ids.length > maxLeasesPerCommand)

@@ -1,7 +1,7 @@
 /**
- * One key and its versions, ordered by `modRevision`. The first version is a tombstone only if compaction kept the
- * deletions of its revision. A transaction may put a key and then delete it; both versions then have the same revision,
- * and the later one wins.
+ * One key and its versions, ordered by `modRevision`. The first version can be a tombstone, for example if compaction
+ * kept the deletions of its revision. A transaction may put a key and then delete it; both versions then have the same
+ * revision, and the later one wins.
  */
 import { forgetView } from './value-memory.ts';
 import { isTombstone, type Version } from './version.ts';

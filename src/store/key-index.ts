@@ -82,7 +82,10 @@ export class KeyIndex<V> {
     }
   }
 
-  /** Returns the position of the only leaf that can hold `key`: the last one whose first key is not greater. */
+  /**
+   * Returns the position of the only leaf that can hold `key`: the last one whose first key is not greater, or 0 if
+   * there is none.
+   */
   #leafOf(key: string): number {
     let low = 0;
     let high = this.#leaves.length;

@@ -14,14 +14,14 @@ import type { LeaseRecord, LeaseTable } from './lease-table.ts';
 
 interface Deadline {
   atMs: number;
-  /** The time of the last renewal or checkpoint. */
+  /** The time of the last grant, renewal or checkpoint, or of the restore from a snapshot. */
   knownAtMs: number;
 }
 
 export class LeaseClock {
   readonly #clock: Clock;
   readonly #deadlines = new Map<LeaseRecord, Deadline>();
-  /** The total time for which this process was paused. It does not count against leases. */
+  /** The total length of the process pauses that were reported through `delay`. It does not count against leases. */
   #lostMs = 0;
   /** No lease expires before this time. */
   #earliestMs = Number.POSITIVE_INFINITY;
@@ -90,7 +90,10 @@ export class LeaseClock {
     return leases;
   }
 
-  /** Starts the deadline from now with the recorded remaining time, which can only lengthen the lease. */
+  /**
+   * Sets the deadline to the lease's recorded remaining time from now. That time was measured earlier, so the lease is
+   * not cut short.
+   */
   #start(lease: LeaseRecord): void {
     const nowMs = this.#nowMs();
     const atMs = nowMs + lease.remainingMs;

@@ -1,4 +1,4 @@
-/** Applies lease commands. Like everything that `apply.ts` calls, it is deterministic. */
+/** Applies lease commands. It must be deterministic, so that every replica computes the same state. */
 import type { ApplyResult, Observer } from './apply.ts';
 import type { Command } from './command.ts';
 import type { LeaseRecord } from './lease-table.ts';

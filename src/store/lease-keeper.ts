@@ -1,6 +1,7 @@
 /**
- * Runs on the leader. It proposes the expiry of overdue leases, and checkpoints the remaining time of the others. Each
- * proposal is fenced to the leader's term, and an expiry has no effect if a renewal precedes it in the log.
+ * The lease keeper runs on the leader. At each tick it proposes the expiry of overdue leases, and checkpoints those
+ * that had no recent renewal or checkpoint. Each proposal is fenced to the leader's term, and an expiry skips a lease
+ * whose renewal precedes it in the log.
  */
 import type { Clock } from '../lib/clock.ts';
 import type { Command } from './command.ts';
@@ -10,10 +11,14 @@ import { maxLeasesPerCommand } from './limits.ts';
 export const leaseTickMs = 200;
 /** How often the remaining time of a lease is written to the log, unless the lease was renewed meanwhile. */
 export const leaseCheckpointMs = 60_000;
-/** A new leader gives every lease at least this much time, because clients could not renew during the election. */
+/**
+ * A new leader gives every lease at least this much time, or its full TTL if that is shorter, because clients could not
+ * renew during the election.
+ */
 export const leaseGraceMs = 5_000;
 /**
- * A tick that is late by more than this means that the process was paused, so renewals may be waiting in its sockets.
+ * A tick that is late by more than this counts as a pause of the process. Deadlines are then postponed, because
+ * renewals may be waiting in its sockets.
  */
 const maxTickDelayMs = 300;
 /** An expiry command takes no further leases once those in it hold this many keys. */

@@ -9,7 +9,7 @@ export interface LeaseRecord {
   readonly id: bigint;
   readonly ttlSeconds: number;
   renewals: number;
-  /** The remaining time at the last renewal or checkpoint. */
+  /** The remaining time at the grant, or at the last renewal or checkpoint. */
   remainingMs: number;
   readonly keys: Set<string>;
 }

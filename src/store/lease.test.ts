@@ -12,7 +12,10 @@ const turns = async () => {
   for (let i = 0; i < 6; i++) await new Promise((resolve) => setImmediate(resolve));
 };
 
-/** Creates a replica whose clock advances tick by tick, so that the lease keeper's proposals commit in between. */
+/**
+ * Creates a replica with a manual clock. `pass` advances it tick by tick, so that the lease keeper's proposals commit
+ * in between.
+ */
 function leading(randomId?: () => bigint) {
   const clock = new ManualClock();
   const made = createMemoryStore({ clock, randomId });

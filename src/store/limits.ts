@@ -2,7 +2,7 @@
 
 /** The maximum size of a value. */
 export const maxValueBytes = 1.5 * 1024 * 1024;
-/** The maximum size of a key. As in etcd, a key may be as large as a request. */
+/** The maximum size of a key. It is as large as that of a value, because etcd limits keys only by the request size. */
 export const maxKeyBytes = maxValueBytes;
 /** The key limit of command formats 1 and 2. It must never change, because stored logs are replayed. */
 export const maxKeyBytesOfFormat2 = 4 * 1024;
@@ -19,7 +19,7 @@ export const maxTransactionDepth = 128;
 export const maxLeasesPerCommand = 1_000;
 /** The maximum number of leases that exist at once. */
 export const maxLeases = 1_000_000;
-/** A shorter TTL is raised to this, as in etcd with its default election timeout. */
+/** A lease that is granted with a shorter TTL gets this one, as in etcd with its default election timeout. */
 export const minLeaseTtlSeconds = 2;
 export const maxLeaseTtlSeconds = 9_000_000_000;
 /** The maximum size of a snapshot chunk. */
@@ -33,7 +33,9 @@ export const maxCatchUpEvents = 1_000;
  * are replayed.
  */
 export const maxCompactionKeys = 4_096;
-/** The work budget of one compaction command: about 2 ms of CPU, so that it does not delay the commands behind it. */
+/**
+ * The work budget of one compaction command: about 2 ms of CPU, so that it delays the commands behind it only briefly.
+ */
 export const compactionUnits = 500;
 /** The target number of versions that a watch scans per event loop turn while it catches up. */
 export const maxCatchUpVersions = 10_000;

@@ -1,7 +1,7 @@
 /**
- * Limits the size of a replica. The member that proposes a put checks its own usage first. Quotas may differ between
- * replicas, and a few writes over the quota do no harm. The alarm is derived from the usage, so it clears once there is
- * space.
+ * Limits the size of a replica. The member that proposes a put or a lease grant checks its own usage first. Quotas may
+ * differ between replicas, and a few writes over the quota do no harm. The alarm is derived from the usage, so it
+ * clears once there is space.
  */
 
 import { getHeapStatistics } from 'node:v8';
@@ -13,7 +13,7 @@ import type { StoreUsage, Transaction } from './types.ts';
 export interface Quota {
   /** The limit for `StoreUsage.bytes`, which counts all retained data. */
   readonly bytes: number;
-  /** The limit for data in the JavaScript heap: keys and version records. */
+  /** The limit for the estimated size of the data in the JavaScript heap: keys, version records and leases. */
   readonly heapBytes: number;
   /**
    * Returns the reason to refuse a transaction that puts a value, or undefined to admit it. By default, every

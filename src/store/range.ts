@@ -15,8 +15,8 @@ export function answerRange(
   const { sort, countOnly, uncounted = false } = options;
   const limit = options.limit || Number.POSITIVE_INFINITY;
   const bounded = hasBounds(options);
-  // With a sort order or revision bounds, all items are collected before the limit applies. Otherwise the limit comes
-  // first.
+  // With a sort order or revision bounds, all items are collected before the limit applies. Otherwise only one item
+  // beyond the limit is collected, to detect that there are more. A count-only request collects none.
   const collected = countOnly ? 0 : bounded || (sort && sort.order !== 'none') ? Number.POSITIVE_INFINITY : limit + 1;
   let items: Version[] = [];
   let count = 0;

@@ -255,8 +255,8 @@ export class ReplicatedStore implements Store {
   async keepAlive(ids: readonly bigint[], options: WriteOptions = {}): Promise<(number | undefined)[]> {
     const { state, leaseClock } = this.#machine;
     const leads = this.#attached().leadership().isLeader;
-    // On the leader, skips expired leases and reports them as gone, so that their holders can react at once. Such a
-    // lease is about to be revoked, and a renewal would most likely lose that race.
+    // On the leader, skips leases that are unknown or expired and reports them as gone, so that their holders can react
+    // at once. An expired lease is about to be revoked, and a renewal would most likely lose that race.
     const living = ids.filter((id) => {
       const lease = state.leases.get(id);
       return !leads || (lease !== undefined && leaseClock.remainingMs(lease) > 0);
@@ -272,7 +272,7 @@ export class ReplicatedStore implements Store {
     return mark;
   }
 
-  /** Expires leases and checkpoints their remaining time while this replica leads. */
+  /** Expires leases and checkpoints their remaining time until `options.signal` aborts. */
   startLeaseKeeper(options: LeaseKeeperOptions): void {
     const propose = (command: Command): Promise<ApplyResult> => this.#proposeCommand(command, {});
     runLeaseKeeper(this.#clock, this.#machine.leaseClock, propose, options);

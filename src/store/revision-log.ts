@@ -1,6 +1,6 @@
 /**
- * References to all versions that can still be watched, in write order. A position in the log stays valid when older
- * versions are dropped.
+ * References to all versions that can still be watched, in revision order. A position in the log stays valid when older
+ * versions are dropped, but not across a `rebuild`.
  */
 import type { State } from './state.ts';
 import type { Version } from './version.ts';
@@ -26,7 +26,7 @@ export class RevisionLog {
     return position < this.#head ? undefined : this.#versions[position];
   }
 
-  /** Returns the position of the first version at or after `revision`. */
+  /** Returns the position of the first retained version at or after `revision`, or `end` if there is none. */
   placeOf(revision: number): number {
     let low = this.#head;
     let high = this.#versions.length;

@@ -33,7 +33,10 @@ const magicBytes = magicStart.length + 1;
 const leaseBytes = 8 + 3 * 6;
 const blockHeadBytes = 8;
 const maxPayloadBytes = maxSnapshotChunkBytes - blockHeadBytes;
-/** The size of a written block, small enough that it delays concurrent writes by less than a millisecond. */
+/**
+ * The maximum size of a block that this version writes, small enough that producing one barely delays concurrent
+ * writes.
+ */
 const writtenBlockBytes = 256 * 1024;
 const maxSliceVersions = 1_024;
 
@@ -175,7 +178,7 @@ async function loadRecord(state: State, input: BlockReader, format: number): Pro
 }
 
 /**
- * The snapshot's bytes differ from what was written. An unknown format with a valid checksum throws a plain StoreError
+ * Thrown for a snapshot that is truncated or corrupt. An unknown format with a valid checksum causes a plain StoreError
  * instead.
  */
 export class DamagedSnapshotError extends StoreError {

@@ -1,7 +1,7 @@
 /**
  * Reads the versions that the state had at one moment, in slices and in key order, while writes continue. Later writes
- * are excluded by their revision. Versions that compaction removes ahead of the cursor are retained here until they are
- * read.
+ * are excluded by their revision. Unless the scan is rehashing, versions that compaction removes ahead of the cursor
+ * are retained here until they are read.
  */
 import type { KeyHistory } from './key-history.ts';
 import { KeyIndex } from './key-index.ts';
@@ -78,7 +78,7 @@ export class StateScan {
     if (this.#isBehind(version)) this.#hash?.remove(version);
   }
 
-  /** Returns the key's versions as of the start of this scan. */
+  /** Returns the key's remaining versions that were written before this scan started. */
   #seen(history: KeyHistory): Version[] {
     const versions: Version[] = [];
     history.forEach((version) => {

@@ -1,8 +1,8 @@
 /**
- * The replicated state: every key with its versions, the leases, the current revision and the compacted revision. Only
- * `apply.ts`, snapshot loading and a restore from backup change it. Reads are synchronous and see whole transactions.
- * It uses no time or randomness, so replicas that apply the same log are identical. The only I/O is in value-memory.ts,
- * and does not affect the content.
+ * The replicated state: every key with its versions, the leases, the current revision and the compacted revision. It
+ * changes when commands are applied, a snapshot is loaded or a backup is restored. Reads are synchronous, and readers
+ * outside a transaction see whole transactions. It uses no time or randomness, so replicas that apply the same log are
+ * identical. Its only I/O is for values that spill to disk, and does not affect the content.
  */
 import { assert } from '../lib/assert.ts';
 import { KeyHistory } from './key-history.ts';
@@ -119,14 +119,20 @@ export class State {
     return { ...answer, revision: request.revision || this.#revision };
   }
 
-  /** Like {@link range}. Without a revision, it sees the writes of the transaction in progress. */
+  /**
+   * Like {@link range}, but takes the range and its options separately. When a transaction calls it without a revision,
+   * it sees that transaction's earlier writes.
+   */
   answer(range: KeyRange, options: RangeOptions): RangeAnswer {
     const revision = options.revision || undefined;
     if (revision !== undefined) this.checkReadable(revision);
     return answerRange(this.#keys, range, revision, options);
   }
 
-  /** Returns the key's previous version, which may be a tombstone. */
+  /**
+   * Returns the key's version before `version`, which may be a tombstone, or undefined if there is none or it was
+   * compacted.
+   */
   before(version: Version): Version | undefined {
     return this.#keys.get(version.key)?.before(version);
   }

@@ -1,4 +1,7 @@
-/** The store's Raft state machine. It applies the log, and wakes watchers and waiters after each batch. */
+/**
+ * The store's Raft state machine. It applies the log, and wakes watchers and waiters after each run of committed
+ * entries.
+ */
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { CommittedEntry, StateMachine } from '../raft/types.ts';
 import { type ApplyResult, applyCommand, type Observer } from './apply.ts';

@@ -6,12 +6,12 @@
  * start at 1 (the empty store) and advance by one per writing transaction. All reads are local and synchronous.
  */
 
-/** `value` may be a getter, so do not spread or clone the object. */
+/** A version of a key, with its value. `value` may be a getter, so do not spread or clone the object. */
 export interface KeyValue {
   readonly key: string;
   /**
-   * Repeated accesses return the same array until the store moves the value or drops it from memory, so the array can
-   * serve as a cache key.
+   * Repeated accesses usually return the same array, so it can serve as a cache key. A new array is returned after, for
+   * example, the store has moved the value or dropped it from memory.
    */
   readonly value: Uint8Array;
   /** The value's length, available without reading the value. If absent, use `value.length`. */
@@ -20,7 +20,7 @@ export interface KeyValue {
   readonly modRevision: number;
   /** 1 on creation, incremented by each put. */
   readonly version: number;
-  /** The lease whose expiry deletes the key, if any. */
+  /** The lease whose expiry or revocation deletes the key, if any. */
   readonly leaseId?: bigint | undefined;
 }
 
@@ -33,8 +33,8 @@ export interface KeyRange {
 export type CompareOperator = '=' | '!=' | '<' | '>';
 
 /**
- * A condition that must hold for every key in the range. A missing key has no value, and 0 as its version, revisions
- * and lease.
+ * A condition that must hold for every key in the range; a range without keys counts as one missing key. A missing key
+ * fails every comparison of its value, and has 0 as its version, revisions and lease.
  */
 export type Compare = KeyRange &
   (
@@ -57,21 +57,21 @@ export interface PutOperation {
   readonly leaseId?: bigint | undefined;
   /** Keeps the current value; `value` must be empty. Fails with `key-not-found` if the key does not exist. */
   readonly ignoreValue?: boolean | undefined;
-  /** Keeps the current lease; `leaseId` must be absent. Fails with `key-not-found` if the key does not exist. */
+  /** Keeps the current lease; `leaseId` must be absent or 0. Fails with `key-not-found` if the key does not exist. */
   readonly ignoreLease?: boolean | undefined;
 }
 
 export interface DeleteOperation extends KeyRange {
   readonly type: 'delete';
-  /** Whether to return the deleted keys. */
+  /** Whether to return the last versions of the deleted keys. */
   readonly previous?: boolean | undefined;
 }
 
 export interface SortOrder {
   readonly target: 'key' | 'version' | 'createRevision' | 'modRevision' | 'value';
   /**
-   * With the target `key`, 'none' means key order. With another target it means ascending, but only the first `limit` +
-   * 1 keys are sorted, as in etcd.
+   * With the target `key`, 'none' means key order. With another target it means ascending, but without revision bounds
+   * only the first `limit + 1` keys are sorted, as in etcd.
    */
   readonly order: 'none' | 'ascend' | 'descend';
 }
@@ -105,8 +105,8 @@ export type Operation =
 
 /**
  * Evaluated at its position in the log: `success` runs if every comparison holds, otherwise `failure`. Nested
- * comparisons are evaluated before any write. A key may be put only once (error `duplicate-key`). Range operations see
- * the transaction's earlier writes.
+ * comparisons are evaluated before any write. A branch may put a key only once (error `duplicate-key`). Range
+ * operations without a revision see the transaction's earlier writes.
  */
 export interface Transaction {
   readonly compare: readonly Compare[];
@@ -140,7 +140,8 @@ export interface TransactionResult {
 
 export interface RangeRequest extends KeyRange, RangeOptions {
   /**
-   * Counts only far enough to determine `more`, so that the cost of a page does not depend on the size of the range.
+   * Counts only far enough to determine `more`, so that the cost of a page does not depend on the size of the range. It
+   * has no effect with revision bounds or a sort order other than 'none'.
    */
   readonly uncounted?: boolean | undefined;
 }
@@ -154,7 +155,7 @@ export interface WatchEvent {
   readonly type: 'put' | 'delete';
   /** For a delete, this holds the key, the deletion's revision as `modRevision`, and an empty value. */
   readonly current: KeyValue;
-  /** Undefined for a key that was created. */
+  /** The key's version before the event. Undefined if the key was created, or if that version has been compacted. */
   readonly previous: KeyValue | undefined;
 }
 
@@ -171,7 +172,10 @@ export interface WatchRequest extends KeyRange {
   readonly progressNotify?: boolean | undefined;
 }
 
-/** The events of one delivery. All watches with the same range and filters get the same object. */
+/**
+ * The events of one delivery. Live watches with the same range and filters usually get the same object; a watch that is
+ * catching up gets its own.
+ */
 export interface WatchBatch {
   readonly events: readonly WatchEvent[];
   /** All events in the watch's range up to this revision have been delivered. */
@@ -185,8 +189,9 @@ export interface WatchBatch {
 
 export interface WatchHandlers {
   /**
-   * Receives the events of one or more whole revisions, in order. It runs in the event loop turn that applies them, so
-   * it must be quick and must not throw. Instead of queuing without bound, a slow consumer calls `watch.pause()`.
+   * Receives the events of one or more whole revisions, in order. For a live watch it runs in the event loop turn that
+   * applies them, so it must be quick and must not throw. Instead of queuing without bound, a slow consumer calls
+   * `watch.pause()`.
    */
   onEvents(events: readonly WatchEvent[], revision: number, batch: WatchBatch): void;
   /** Reports that all events up to `revision` have been delivered. Called only when the watch has caught up. */
@@ -218,7 +223,10 @@ export interface CallOptions {
 }
 
 export interface WriteOptions extends CallOptions {
-  /** The Raft term in which the writer started. In any other term, apply refuses the write with `fenced`. */
+  /**
+   * The Raft term in which the writer started. If the write reaches the log in any other term, it is refused with
+   * `fenced`.
+   */
   readonly fenceTerm?: number | undefined;
 }
 
@@ -243,14 +251,20 @@ export type StoreErrorCode =
   | 'lease-not-found'
   | 'lease-exists'
   | 'lease-ttl-too-large'
-  /** The quota is exhausted. Writes that free space still work, and the condition clears automatically. */
+  /**
+   * The quota or the limit on leases is reached. Writes that only delete still work, and the condition clears once
+   * there is space.
+   */
   | 'no-space'
   | 'invalid';
 
 export class StoreError extends Error {
   override readonly name = 'StoreError';
   readonly code: StoreErrorCode;
-  /** For `compacted` and `slow`: the first revision that can be watched. */
+  /**
+   * The first revision that can be watched. A watch's `compacted` and `slow` errors have it; the `compacted` error of a
+   * read does not.
+   */
   readonly resumeRevision: number | undefined;
 
   constructor(code: StoreErrorCode, message: string, options?: ErrorOptions & { resumeRevision?: number }) {
@@ -290,9 +304,9 @@ export interface StoreUsage {
   readonly keys: number;
   readonly versions: number;
   readonly leases: number;
-  /** The size of the current keys and values. */
+  /** The size of the current keys and values, including the overhead per version. */
   readonly liveBytes: number;
-  /** The size of older versions and tombstones. */
+  /** The size of older versions and tombstones, including the overhead per version. */
   readonly historyBytes: number;
   /** The space allocated for values in memory and on disk, including unused parts. */
   readonly allocatedBytes: number;
@@ -342,7 +356,7 @@ export interface Store {
   transact(transaction: Transaction, options?: WriteOptions): Promise<TransactionResult>;
   /**
    * Like `transact`, with a callback instead of a promise, for callers with many writes. The writes of one event loop
-   * turn share a log entry. `done` is called once, never synchronously.
+   * turn share log entries, up to the batch limits. `done` is called once, never synchronously.
    */
   submit(transaction: Transaction, done: (error: unknown, result: TransactionResult | undefined) => void): void;
   /**
@@ -374,8 +388,8 @@ export interface Store {
    */
   revokeLease(id: bigint, options?: WriteOptions): Promise<number>;
   /**
-   * Renews the leases. Resolves to each TTL in seconds, or undefined for an unknown or expired lease. The calls of one
-   * event loop turn are batched.
+   * Renews the leases. Resolves to each TTL in seconds, or undefined for an unknown lease and, on the leader, for an
+   * expired one. The unfenced calls of one event loop turn are batched.
    */
   keepAlive(ids: readonly bigint[], options?: WriteOptions): Promise<(number | undefined)[]>;
   /** Returns the lease's TTL and remaining time according to this replica, or undefined for an unknown lease. */
@@ -386,7 +400,10 @@ export interface Store {
   stateHash(): { readonly appliedIndex: number; readonly revision: number; readonly hash: string };
   /** Appends a `hash-mark` command to the log, at which every replica records its state hash in {@link hashMarks}. */
   markHash(options?: WriteOptions): Promise<HashMark>;
-  /** Returns the state hashes recorded by the latest {@link markHash} calls, oldest first. */
+  /**
+   * Returns the state hashes that this replica recorded for the latest {@link markHash} calls of any member, oldest
+   * first. Restoring a snapshot clears them.
+   */
   hashMarks(): readonly HashMark[];
   /**
    * Hashes, in slices, all readable versions up to `revision` (default: the current one). The result is equal on
@@ -405,7 +422,10 @@ export interface Store {
   usage(): StoreUsage;
 }
 
-/** The subset for callers that need only keys and values, without leases, hashes or snapshots. */
+/**
+ * The subset for callers that only read, write and watch keys. It omits leases, compaction, hashes, snapshots and
+ * usage.
+ */
 export type ObjectStore = Pick<
   Store,
   | 'revision'

@@ -12,8 +12,8 @@ import { crc32 } from 'node:zlib';
 export const valueHeadBytes = 4;
 
 /**
- * The file is synced after this many bytes. Otherwise the kernel writes everything back at once, and the Raft log's
- * syncs wait behind it.
+ * A sync starts once at least this many bytes are unsynced. Otherwise the kernel writes everything back at once, and
+ * the Raft log's syncs wait behind it.
  */
 const syncStepBytes = 2 << 20;
 
@@ -33,8 +33,8 @@ export interface ValueFileOptions {
    */
   onDamaged(error: Error): void;
   /**
-   * Called if a write fails, most likely for lack of space. The values stay in memory. Not called again until a write
-   * has succeeded.
+   * Called if a write fails or is refused, most likely for lack of space. The values stay in memory. Not called again
+   * until a write has succeeded.
    */
   onRefused(error: Error): void;
 }
@@ -72,8 +72,8 @@ export class ValueFile {
   }
 
   /**
-   * Writes with one system call. `parts` holds one slot-sized buffer per slot, and must not change until the promise
-   * settles. Resolves to undefined if the write fails.
+   * Writes contiguous slots, normally with one system call. `parts` holds one slot-sized buffer per slot, and must not
+   * change until the promise settles. Resolves to undefined if the write fails or too little disk space is free.
    */
   async write(starts: readonly number[], parts: readonly Uint8Array[]): Promise<Place[] | undefined> {
     const end = starts.at(-1)! + this.#placeBytes;

@@ -80,7 +80,8 @@ it('held values take less than twice their size in memory after most other value
 
 describe('a compaction that releases values from all slabs in turn', () => {
   /**
-   * Keeps every tenth value. Returns how many of the others were moved, and the bytes allocated before the final step.
+   * Releases nine of every ten values. Returns how many of the released values were moved first, and the bytes
+   * allocated before the final step.
    */
   const compact = (count: number) => {
     const memory = new ValueMemory(onDisk({ maxBytes: 2 ** 30 }));
@@ -135,7 +136,8 @@ describe('with a file', () => {
     const memory = new ValueMemory(space);
     const versions = Array.from({ length: 2_000 }, (_, number) => versionOf(memory, Buffer.alloc(200, number)));
     await vi.waitFor(() => expect(versions.slice(0, -20).every(isOnDisk)).toBe(true), { timeout: 30_000 });
-    // About a hundred slabs are written in fewer than ten batches, because each write takes an event loop turn.
+    // About a hundred slabs are written in fewer than ten calls, because the slabs that fill during one write are
+    // batched into the next.
     expect(writing.mock.calls.length).toBeLessThan(10);
     expect(versions.every(({ value }, number) => Buffer.alloc(200, number).equals(value))).toBe(true);
   });

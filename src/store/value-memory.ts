@@ -24,8 +24,8 @@ const maxSharedPart = 1 / 8;
  */
 const maxSlabVersions = 4_096;
 /**
- * When less than this fraction of a slab is live, its values are moved out. At 0.7, each byte is moved about twice and
- * at most 30 % is wasted.
+ * When less than this fraction of a full slab's used bytes is live, its values are moved out. At 0.7, each byte is
+ * moved about twice and about 30 % at most is wasted.
  */
 const minLivePart = 0.7;
 /** Like `minLivePart`, for a slab in the file. It is lower, because disk space is cheap and moving is expensive. */
@@ -100,7 +100,7 @@ export class ValueMemory {
     this.#slabBytes = space?.slabBytes ?? defaultSlabBytes;
   }
 
-  /** The size of all slabs with live values, in memory or on disk. */
+  /** The size of all slabs with live values, in memory or on disk, and of the slab that is being filled. */
   get allocatedBytes(): number {
     return this.#allocatedBytes;
   }
@@ -128,8 +128,9 @@ export class ValueMemory {
   }
 
   /**
-   * Empties the sparse slabs at the end of a compaction. Compaction runs in key order and so touches all slabs in turn.
-   * Emptying a slab as soon as it is sparse would move values that are released a moment later.
+   * Empties the slabs that became sparse first, until `keptCount` are left. Most are left until the end of a
+   * compaction, because it runs in key order and so touches all slabs in turn. Emptying a slab as soon as it is sparse
+   * would move values that are released a moment later.
    */
   emptySparse(keptCount = 0): void {
     for (const slab of this.#sparse) {
@@ -297,8 +298,8 @@ export function forgetView(version: Version): void {
 }
 
 /**
- * The slab that was read last. The second read from it caches its whole content, because values written together are
- * often read together.
+ * The slab that was read last from the file. A second consecutive read from it caches its whole content, because values
+ * written together are often read together.
  */
 let recent: Slab = emptySlab;
 let isRecentWhole = false;

@@ -18,8 +18,8 @@ export class Version implements KeyValue {
   /** Whether the value counts towards its slab's `live` bytes. */
   held = false;
   /**
-   * The array that `value` last returned. It is cached while the value is in memory, and briefly after a read from the
-   * file.
+   * The cached array that `value` returns. It is dropped when the value is moved or spilled, when the version becomes
+   * the third-newest of its key, and soon after a read from the file.
    */
   view: Uint8Array | undefined = undefined;
   // --- changed by state-hash.ts only: this version's contribution to the state hash ---

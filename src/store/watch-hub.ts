@@ -20,13 +20,13 @@ import { type WatcherGroup, WatcherIndex } from './watcher-index.ts';
 interface Watcher {
   readonly request: WatchRequest;
   readonly handlers: WatchHandlers;
-  /** The first revision that the watcher has not seen. */
+  /** The first revision to deliver next. For a live watcher it can lag behind; see `#nextOfLive`. */
   nextRevision: number;
   phase: 'catching-up' | 'live' | 'paused' | 'ended';
   /** Whether its next slice of history is already scheduled. */
   scheduled: boolean;
   progressWanted: boolean;
-  /** When the watcher last received events or progress. */
+  /** When the watcher was created, or last received events or progress. */
   deliveredAtMs: number;
   cancelTimer: (() => void) | undefined;
 }

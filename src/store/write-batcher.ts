@@ -1,7 +1,7 @@
 /**
- * Packs the commands of one event loop turn into as few entries as their size allows, and returns each command's own
- * result. If no entry is in flight, commands are proposed in a microtask, because waiting for the end of the turn would
- * only delay a lone writer.
+ * Packs the commands of one event loop turn into as few entries as the batch limits allow, and gives each caller its
+ * own command's result. If no entry is in flight, commands are proposed in a microtask instead, because waiting for the
+ * end of the turn would only delay a lone writer.
  */
 import type { Proposer } from '../raft/types.ts';
 import type { ApplyResult } from './apply.ts';
@@ -10,7 +10,10 @@ import { maxBatchBytes, maxBatchCommands } from './limits.ts';
 
 /** Smaller batches are not worth compression's fixed cost of 0.1 ms. */
 const minCompressedBytes = 8 << 10;
-/** The number of batches sent uncompressed after one that did not shrink to half, as with encrypted values. */
+/**
+ * After a batch that did not shrink to half, as with encrypted values, compression is not tried on this many large
+ * batches.
+ */
 const untriedBatches = 8;
 
 /** Called once, with either the result or an error. */

@@ -1,6 +1,6 @@
 /**
- * A master's response to a node's lease request. For safety, `node` must come from a linearizable read that started
- * after the request arrived. Pure.
+ * Computes a master's response to a node's volume lease request, without I/O. For safety, `node` must come from a
+ * linearizable read that started after the request arrived.
  */
 import { recordOf } from './record.ts';
 
@@ -13,7 +13,7 @@ export interface LeaseAsk {
 
 export interface LeaseAnswer {
   readonly askedMs: number;
-  /** The node's current epoch. */
+  /** The node's current epoch; empty if the Node does not exist. */
   readonly epoch: string;
   readonly granted: boolean;
 }

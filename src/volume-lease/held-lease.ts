@@ -1,6 +1,6 @@
 /**
- * The agent's side of its node's volume lease. All times come from a clock that keeps running while the machine is
- * suspended. Pure.
+ * The agent's side of its node's volume lease. It does no I/O, and all times must come from a clock that keeps running
+ * while the machine is suspended.
  */
 import type { LeaseAnswer, LeaseAsk } from './answer.ts';
 import { leaseMs } from './terms.ts';

@@ -1,7 +1,7 @@
 /**
  * Tracks which pods of a node depend on its lease, and whether they may use their volumes now. Before the agent mounts
  * or starts anything for such a pod, and repeatedly while the pod runs, it checks {@link PodLeases.isUsable}. A process
- * that was suspended thus notices an expired lease before it does harm. Pure.
+ * that was suspended thus notices an expired lease before it does harm. This module does no I/O.
  */
 import type { LeaseAnswer, LeaseAsk } from './answer.ts';
 import { HeldLease, type HeldLeaseState } from './held-lease.ts';

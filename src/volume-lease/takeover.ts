@@ -3,7 +3,7 @@ import type { LeaseRecord } from './record.ts';
 import { leaseMs, marginMs } from './terms.ts';
 
 export interface LeasedPod {
-  /** Whether the pod's containers have terminated permanently. */
+  /** Whether the pod has finished, so that its containers will not run again. */
   readonly isOver: boolean;
   /** The PersistentVolumes that the pod uses. */
   readonly volumes: readonly string[];
@@ -11,7 +11,7 @@ export interface LeasedPod {
 
 export interface TakeoverView<P extends LeasedPod> {
   readonly record: LeaseRecord;
-  /** Whether no master hears from the node. Always false while no node is Ready. */
+  /** Whether the node's Ready condition is Unknown while another node is Ready. */
   readonly isLost: boolean;
   /**
    * How long this leader has known of the revocation, by its monotonic clock. Time under an earlier leader does not

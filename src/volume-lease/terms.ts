@@ -28,10 +28,13 @@ export const leaseMs = 20_000;
 export const marginMs = 8_000;
 /** An agent starts stopping pods this long before its lease expires, so that they can exit gracefully. */
 export const stopEarlyMs = 5_000;
-/** The watchdog kills the remaining pods this long before the lease expires, whatever the agent does. */
+/** The watchdog kills the remaining leased pods this long before the lease expires, even if the agent is stalled. */
 export const killEarlyMs = 1_000;
 
-/** An annotation of a StorageClass and of the volumes provisioned from it: `move` or `stay`. */
+/**
+ * An annotation of a StorageClass and of the volumes provisioned from it. Its value, `move` or `stay`, says whether a
+ * volume is taken from a lost node automatically.
+ */
 export const nodeLossAnnotation = 'trimast.io/when-node-is-lost';
 
 /** A pod condition meaning that the node stops the pod before its lease expires. */

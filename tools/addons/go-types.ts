@@ -58,7 +58,10 @@ export class GoTypes {
     this.#start = this.#symbol('runtime.types');
   }
 
-  /** Returns the struct types whose name, such as `v1alpha1.IngressRoute`, is among `names`. */
+  /**
+   * Returns, by name, the struct types whose name is among `names`, such as `v1alpha1.IngressRoute`. Throws if two
+   * packages have a type of that name.
+   */
   findStructs(names: readonly string[]): Map<string, number> {
     const found = new Map<string, number>();
     const end = this.#symbol('runtime.etypes');
@@ -92,7 +95,7 @@ export class GoTypes {
     });
   }
 
-  /** Decodes a name: a flags byte, then the name and the tag, each preceded by its length as a varint. */
+  /** Decodes a name: a flags byte, then the name and an optional tag, each preceded by its length as a varint. */
   #text(address: number): Omit<GoField, 'type'> {
     let offset = this.#offset(address);
     const flags = this.#file[offset++]!;

@@ -18,7 +18,7 @@ const kinds = [
 ];
 const intOrString = { anyOf: [{ type: 'integer' }, { type: 'string' }], 'x-kubernetes-int-or-string': true };
 const int32 = { minimum: -(2 ** 31), maximum: 2 ** 31 - 1 };
-/** Types with a custom JSON decoder. */
+/** The schemas of the Go types that have a custom JSON decoder, and so cannot be derived from their fields. */
 const special: Readonly<Record<string, Schema>> = {
   'intstr.IntOrString': { ...intOrString, ...int32 },
   'types.Duration': { ...intOrString, pattern: '^([0-9]{1,9}|([0-9]{1,6}(\\.[0-9]+)?(ns|us|µs|ms|s|m|h)){1,2})$' },

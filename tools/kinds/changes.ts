@@ -1,5 +1,5 @@
 /**
- * Prints what a Kubernetes release adds, changes and removes. It modifies no file.
+ * Prints what a Kubernetes release adds, changes and removes. It modifies no file in the repository.
  *
  *   node tools/kinds/changes.ts TO         compares with the release that the tree was generated from
  *   node tools/kinds/changes.ts FROM TO

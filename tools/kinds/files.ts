@@ -1,4 +1,7 @@
-/** Reads and writes the committed output of `generate.ts`, which is also the input of its next run. */
+/**
+ * Reads and writes `schemas.json`, `protobuf.json` and `release.json`: the part of the committed output of
+ * `generate.ts` that is also the input of its next run.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Messages } from './read-messages.ts';

@@ -1,6 +1,6 @@
 /**
  * Writes `proto/trimast/api/GROUP/VERSION/GROUP.proto` from the contracts of the typed gRPC methods. If several methods
- * have the same description, only the first gets a comment.
+ * of a service have the same description, only the first gets a comment.
  *
  *   node tools/kinds/generate-grpc.ts
  */

@@ -1,5 +1,6 @@
 /**
- * Regenerates everything that is derived from a Kubernetes release. See docs/internals/following-upstream.md.
+ * Regenerates the schemas, types, descriptions, default RBAC policy and test data that are derived from a Kubernetes
+ * release. `generate-grpc.ts` regenerates the gRPC contracts. See docs/internals/following-upstream.md.
  *
  *   node tools/kinds/generate.ts RELEASE
  */

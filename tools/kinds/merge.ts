@@ -15,7 +15,7 @@ export interface Upstream {
 
 /**
  * Returns the served schemas and messages with the release merged in.
- * @throws Error if the release changes the wire format of a served field
+ * @throws Error if the release gives a served protobuf field number another name, type or flags
  */
 export function mergeRelease(served: Generated, upstream: Upstream): Generated {
   const schemas = { ...served.schemas, ...upstream.schemas };

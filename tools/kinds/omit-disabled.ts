@@ -1,7 +1,7 @@
 /**
- * Omits new fields whose feature gate is off by default, and the types that only they use. Kubernetes drops such fields
- * on write and may still change them, whereas a field in Trimast's gRPC contracts is permanent. This module has no side
- * effects.
+ * Omits new fields whose feature gates are all off by default, and the new types that no kind or served type then uses.
+ * Kubernetes drops such fields on write and may still change them, whereas a field in Trimast's gRPC contracts is
+ * permanent. This module has no side effects.
  */
 import type { FieldGates, Messages } from './read-messages.ts';
 import type { Gate } from './read-resources.ts';

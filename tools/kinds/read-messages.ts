@@ -63,7 +63,10 @@ export function readMessages(release: Release, schemas: Schemas): { messages: Me
   return { messages, fieldGates };
 }
 
-/** Whether a type is served. For alpha and beta versions, only types with a schema are. */
+/**
+ * Whether to emit a protobuf message for the type. Types of stable versions get one, except in test, example and image
+ * policy packages. Alpha and beta types get one only if they have a schema.
+ */
 function isServed(name: string, schemas: Schemas): boolean {
   if (/\/v\d+(alpha|beta)\d+\.\w+$/.test(name)) return Object.hasOwn(schemas, definitionName(name));
   return /\/v\d+\.\w+$/.test(name) && !/testapigroup|imagepolicy|\/examples?\//.test(name);

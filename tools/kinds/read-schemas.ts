@@ -7,7 +7,7 @@ export interface Schema {
   [key: string]: unknown;
   type?: string;
   format?: string;
-  /** A bare definition name. */
+  /** A definition name, without the `#/components/schemas/` prefix once `compact` has run. */
   $ref?: string;
   allOf?: Schema[];
   oneOf?: Schema[];
@@ -22,8 +22,8 @@ export type Schemas = Record<string, Schema>;
 
 const refPrefix = '#/components/schemas/';
 /**
- * Matches the OpenAPI documents to read: the stable API versions, and admissionregistration.k8s.io/v1beta1, the only
- * beta version that Trimast can enable.
+ * Matches the OpenAPI documents to read: the stable API versions, the `/version` endpoint, and
+ * admissionregistration.k8s.io/v1beta1, the only beta version that Trimast can enable.
  */
 const servedVersion = /(__v\d+|__admissionregistration\.k8s\.io__v1beta1|^version)_openapi\.json$/;
 

@@ -1,4 +1,7 @@
-/** Writes one file of TypeScript interfaces for each group-version. */
+/**
+ * Writes the TypeScript types of the schemas: one file for each group-version, and one for the other apimachinery
+ * types.
+ */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Schema, Schemas } from './read-schemas.ts';

@@ -37,7 +37,8 @@ test('the bundled program runs without the sources and node_modules', async () =
     expect(run('pki', 'init', '--pki', join(folder, 'pki'))).toContain('ca.crt');
     expect(readFileSync(join(folder, 'src/api/generated/descriptions.json'), 'utf8')).toContain('core.v1.PodSpec');
 
-    // A long-running program must load no further files, because an upgrade may replace them.
+    // A long-running program must load no further code, and only the files that are allowed below, because an upgrade
+    // may replace them.
     for (const name of ['master', 'agent', 'lb', 'worker', 'log-writer-thread']) {
       const code = readFileSync(join(folder, `${name}.mjs`), 'utf8');
       const imported = [...code.matchAll(/^import .*? from "([^"]+)"|\bimport\(["'`]([^"'`]+)/gm)].map(

@@ -7,8 +7,8 @@
  *   master.mjs, …        one self-contained file per long-running program, worker thread or child process
  *   src/…                data files
  *
- * A long-running program is a single file with its JSON inlined, and is fully loaded at startup. The package can
- * therefore be replaced while the program runs.
+ * The code of a long-running program is a single file, with most of its JSON inlined, and is fully loaded at startup.
+ * The package can therefore be replaced while the program runs.
  */
 import { cpSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
@@ -29,7 +29,7 @@ const data = ['src/api/generated/descriptions.json', 'src/chaos/shims/*.c'];
 export async function bundleProgram(folder: string, version?: string): Promise<void> {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  // Build the dashboard first, because the bundle inlines it like every JSON file that is read.
+  // Build the dashboard first, because the bundle inlines its JSON file.
   await buildPages();
   const modules: string[] = [];
   const whole = new Set<string>();
@@ -50,8 +50,8 @@ export async function bundleProgram(folder: string, version?: string): Promise<v
 }
 
 /**
- * Bundles `input`. `whole` collects the modules that must become self-contained files: each of them is bundled into one
- * file, while other inputs are split into chunks.
+ * Bundles `input`: into one self-contained file if it is in `whole`, and otherwise into chunks. Further modules that
+ * must become self-contained files are added to `whole` as they are found.
  */
 async function bundle(input: string[], whole: Set<string>): Promise<OutputChunk[]> {
   const isWhole = whole.has(input[0]!);

@@ -1,5 +1,6 @@
 /**
- * Builds the Debian package: the program in /usr/lib/trimast, and the command. The maintainer scripts are in `debian/`.
+ * Builds the Debian package: the program in /usr/lib/trimast, the command, shell completions and a needrestart setting.
+ * The maintainer scripts are in `debian/`.
  */
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,8 +12,8 @@ import { must } from './run.ts';
 export const debianArchitectures: Readonly<Record<Architecture, string>> = { x64: 'amd64', arm64: 'arm64' };
 
 /**
- * The packages that every machine needs: Node.js' libraries, `ip` for a master's virtual IP, and the tools for local
- * volumes and their backups. Masters also check for glibc 2.34 when they start.
+ * The packages that every machine gets, such as Node.js' libraries, `ip` for a master's virtual IP, and the tools for
+ * local volumes and their backups. Masters also check for glibc 2.34 when they start.
  */
 export const depends = [
   'libc6 (>= 2.28)',

@@ -74,7 +74,8 @@ async function unpackDebian(root: string, { architecture }: PackageOptions): Pro
   await must('mmdebstrap', ['--quiet', '--variant=extract', ...selection, suite, `${root}.tar`]);
   mkdirSync(root);
   await must('tar', ['-C', root, ...dropped.split(' ').map((path) => `--exclude=./${path}`), '-xpf', `${root}.tar`]);
-  // The rest of this function does the work of the packages' maintainer scripts, which are not run.
+  // The rest of this function replaces the parts of the packages' maintainer scripts that the image needs, because
+  // those scripts are not run.
   writeFileSync(join(root, 'etc/passwd'), 'root:x:0:0::/root:/bin/bash\nnobody:x:65534:65534::/:/bin/sh\n');
   writeFileSync(join(root, 'etc/group'), 'root:x:0:\nnogroup:x:65534:\n');
   symlinkSync('mawk', join(root, 'usr/bin/awk'));

@@ -1,4 +1,4 @@
-/** Builds the RPM, with the same files and maintainer scripts as the Debian package. RPM has no purge step. */
+/** Builds the RPM, with the same program and maintainer scripts as the Debian package. RPM has no purge step. */
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

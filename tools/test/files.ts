@@ -29,8 +29,9 @@ const effects = /\b(async|await|Promise|vi|process|globalThis|setTimeout|setInte
 
 /**
  * Whether a unit test file may share its process and loaded modules with others. The file must be outside
- * `statefulDirectories` and synchronous, so that it leaves nothing running. It must not touch mocks, globals, the
- * metrics registry or the counter that names test objects.
+ * `statefulDirectories`, and its text must not match `effects`. That pattern is a heuristic for asynchronous code,
+ * which could be left running, and for the use of mocks, globals, the metrics registry or the counter that names test
+ * objects.
  */
 export function isPure(file: string, source: string): boolean {
   return !statefulDirectories.test(file) && !effects.test(source);

@@ -1,6 +1,6 @@
 /**
- * A vitest reporter that prints one line per file, and each failure as it occurs. It appends one `FileResult` per line
- * to the file that TRIMAST_TEST_RESULTS names, so that results survive a crash of vitest.
+ * A vitest reporter that prints one line per file, each failure as it occurs, and the tests' console output. It appends
+ * one `FileResult` per line to the file that TRIMAST_TEST_RESULTS names, so that results survive a crash of vitest.
  */
 import { appendFileSync } from 'node:fs';
 import { relative } from 'node:path';

@@ -28,7 +28,7 @@ export function formatDuration(durationMs: number): string {
   return `${(durationMs / 1000).toFixed(1).padStart(6)} s`;
 }
 
-/** With `strict`, a skipped test that is not in `allowed` counts as failed. */
+/** With `strict`, a skipped test that is not in `allowed` counts as failed, unless its file has another failure. */
 export function summarize(results: readonly FileResult[], allowed: readonly AllowedSkip[], strict: boolean): Summary {
   const failures = results.flatMap((result) => result.failures);
   const skips: string[] = [];

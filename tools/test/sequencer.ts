@@ -1,4 +1,4 @@
-/** Orders test files by path, so that every run has the same order. */
+/** Orders test files by path, with those that use the shared cluster last, so that every run has the same order. */
 import { readFileSync } from 'node:fs';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 

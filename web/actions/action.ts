@@ -1,4 +1,4 @@
-/** An action on an object's page. Each action has a file in this directory and an entry in `all.ts`. */
+/** An action on an object's page. Each action is defined in this directory and has an entry in `all.ts`. */
 import type { ComponentType } from 'preact';
 import { type Kind, pathOf } from '../api/kinds.ts';
 import type { KubernetesObject } from '../api/object.ts';

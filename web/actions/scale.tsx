@@ -23,7 +23,7 @@ function Scale({ kind, object, onClose }: ActionProps) {
   const { name, namespace = '' } = object.metadata;
   const current = replicasOf(object) ?? 0;
   const initial = useMemo(() => current, []);
-  /** The replica count that the user has agreed to overwrite. */
+  /** The replica count that the user has agreed to overwrite: at first, the count when the dialog opened. */
   const accepted = useSignal(initial);
   const text = useSignal(String(current));
   const autoscaler = useSignal<Autoscaler | undefined>(undefined);

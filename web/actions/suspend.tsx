@@ -14,7 +14,10 @@ const texts: Readonly<Record<string, readonly [suspend: string, resume: string]>
   ],
 };
 const maySuspend = ({ kind, object }: Target) => kind.id in texts && may('patch', kind, object.metadata);
-/** Whether the Job has completed, in which case it cannot be suspended. */
+/**
+ * Whether the Job has completed successfully, in which case it cannot be suspended. A failed Job has no
+ * `completionTime`.
+ */
 const isOver = ({ object }: Target) => 'completionTime' in Object(object.status);
 
 export const suspend: Action = {

@@ -21,7 +21,10 @@ export class Failure extends Error {
     this.causes = causes;
   }
 
-  /** Whether retrying the request is pointless. */
+  /**
+   * Whether the request should not be retried: the status is a 4xx other than 408 (timeout) and 429 (too many
+   * requests).
+   */
   get isFinal(): boolean {
     return this.status >= 400 && this.status < 500 && this.status !== 408 && this.status !== 429;
   }
@@ -36,16 +39,21 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Whether the user is unauthenticated: the server has returned a 401. */
+/** Whether the user is unauthenticated: a request ended in a 401 that {@link recovery} could not fix. */
 export const isNobody = signal(false);
 
 /** Tries to restore the session after a 401. If `attempt` returns true, the request is retried. */
 export const recovery = { attempt: async () => false };
 
-/** Whether the last request failed to reach the server. */
+/** Whether the last request to end failed to reach the server. An aborted request sets it to false. */
 export const isCutOff = signal(false);
 
-/** @throws Failure for an error response, or TypeError if the server is unreachable */
+/**
+ * Sends a request, and retries it once after a 401 if the session can be restored.
+ *
+ * @throws Failure for an error response, TypeError if the server is unreachable, or the signal's reason if it is
+ * aborted
+ */
 export async function call(path: string, options: CallOptions = {}): Promise<Response> {
   const response = await ask(path, options);
   return response.status === 401 && (await recovery.attempt()) ? accept(await ask(path, options)) : accept(response);

@@ -32,8 +32,8 @@ export interface ChangeOptions {
 }
 
 /**
- * Sends the change, and retries if the connection breaks, as when a master dies. A create or delete that had already
- * succeeded counts as successful.
+ * Sends the change, and retries if the connection breaks, as when a master dies. On a retry, a 409 for a POST or a 404
+ * for a DELETE is taken to mean that an earlier attempt succeeded.
  *
  * @throws Failure
  */

@@ -1,4 +1,4 @@
-/** The data of the overview page: the masters, each node's capacity, usage and requests, and unhealthy pods. */
+/** Fetches a summary of the cluster: the masters, the nodes' capacity, usage and requests, and unhealthy pods. */
 import { getJson } from './call.ts';
 import { mayGetPath } from './rights.ts';
 
@@ -16,7 +16,7 @@ export interface Master {
 /** A node's capacity and use of one resource, in cores, bytes or pods. */
 export interface Room {
   readonly of: number;
-  /** The sum of the pods' requests. Absent if the user may not list pods. */
+  /** The sum of the pods' requests. Absent if the user may not list the pods of all namespaces. */
   readonly requested?: number;
   /** The measured usage. Absent if there is no measurement. */
   readonly used?: number;
@@ -42,7 +42,7 @@ export interface UnhealthyPod {
 }
 
 export interface Glance {
-  /** The nodes, fullest first. Absent if the user may not list nodes. */
+  /** A limited number of nodes: those that are not ready, then the fullest. Absent if the user may not list nodes. */
   readonly nodes?: readonly NodeRoom[];
   readonly nodeCount?: number;
   readonly pods?: readonly UnhealthyPod[];

@@ -25,8 +25,8 @@ export async function createAll(
       answers.push(await make({ method: 'POST', path: placeOf(object, namespace), body: object }, options));
       if (!options.isTrial) made.add(index);
     } catch (error) {
-      // Ignore a 404 in a dry run: the object's namespace may be an earlier object of this list, which was not really
-      // created.
+      // Ignore a 404 in a dry run: the object's namespace may be an earlier object of this list, which the dry run did
+      // not store.
       if (options.isTrial && objects.length > 1 && error instanceof Failure && error.status === notFound) continue;
       const text = `${kindName} ${metadata.name ?? ''}: ${(error as Error).message}`;
       throw error instanceof Failure

@@ -5,11 +5,11 @@ import { kindById, pathOf } from './kinds.ts';
 import type { KubernetesObject } from './object.ts';
 import { pause } from './persist.ts';
 
-/** A pod's eviction state: requested, gone, or blocked with a reason. */
+/** A pod's eviction state: requested, gone, or waiting, with the reason why the last attempt was blocked or failed. */
 export type Progress = 'asked' | 'gone' | { readonly waits: string };
 
 const retryMs = 2_000;
-/** The most evictions in progress at once. */
+/** The most eviction requests in flight at once. */
 const maxAsked = 6;
 const tooMany = 429;
 const notFound = 404;

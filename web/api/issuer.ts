@@ -1,4 +1,4 @@
-/** Signs in through an OpenID Connect provider, and renews the session before its token expires. */
+/** Signs in through an OpenID Connect provider, and renews the session if it is renewable. */
 import { go, parseRoute } from '../route.ts';
 import { call, Failure, getJson, recovery } from './call.ts';
 import { findSession, session } from './session.ts';
@@ -6,8 +6,8 @@ import { findSession, session } from './session.ts';
 const path = '/ui/issuers';
 const sessionPath = '/ui/session';
 /**
- * A localStorage key that is set while this browser has a renewable session. If the key is absent, no renewal is
- * attempted.
+ * A localStorage key that is set after a sign-in through a provider, and removed when a renewal gets a 401. If the key
+ * is absent, no renewal is attempted.
  */
 const renewableKey = 'trimast-renewable';
 const placeKey = 'trimast-place';

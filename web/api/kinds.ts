@@ -47,7 +47,7 @@ export function learnKinds(documents: readonly Discovery[]): void {
   kinds.value = documents.flatMap(readDiscovery);
 }
 
-/** Returns the kinds that can be listed, each in the server's preferred version. */
+/** Returns the kinds that can be listed, each in the most preferred version that serves it. */
 export function readDiscovery({ items = [] }: Discovery): Kind[] {
   const found = new Map<string, Kind>();
   for (const { metadata, versions = [] } of items) {

@@ -36,7 +36,7 @@ export class LiveTable {
   readonly state = signal<LiveState>('loading');
   /** The number of rows that have not been loaded yet. */
   readonly missing = signal(0);
-  /** Incremented whenever {@link rows} changes. */
+  /** Incremented after {@link rows} changes. Changes in quick succession share one increment. */
   readonly changes = signal(0);
   readonly #source: Source;
   #shown = new RowSet();

@@ -6,7 +6,9 @@ import { mayList } from './rights.ts';
 import { session } from './session.ts';
 
 export const namespaces = signal<readonly string[]>([]);
-/** False if the user may not list namespaces, and sees only those in {@link namespaces}. */
+/**
+ * False if the user may not list namespaces. {@link namespaces} then holds those in which the user has a RoleBinding.
+ */
 export const seesAll = signal(true);
 
 export const namespacesPath = '/api/v1/namespaces';

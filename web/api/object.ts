@@ -1,4 +1,4 @@
-/** The fields common to all Kubernetes objects that the dashboard reads. */
+/** The object fields that the dashboard reads without regard to the kind. */
 import type { Metadata } from './table.ts';
 
 export interface Condition {

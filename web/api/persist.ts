@@ -5,9 +5,9 @@ const shortestPauseMs = 100;
 const longestPauseMs = 5_000;
 
 /**
- * Retries until `ask` succeeds. `onRetry` is called for each retryable failure.
+ * Retries `ask` with backoff, and calls `onRetry` for each retryable failure.
  *
- * @throws the first error that is not retryable
+ * @throws the first error that is not retryable, or any error once `signal` is aborted
  */
 export async function persist<T>(
   ask: () => Promise<T>,

@@ -1,7 +1,4 @@
-/**
- * The user's permissions, as the server reports them. The dashboard does not offer actions that the user may not
- * perform.
- */
+/** The user's permissions, as the server reports them. The dashboard uses them to decide which actions to offer. */
 import { signal } from '@preact/signals';
 import { getJson } from './call.ts';
 import type { Kind } from './kinds.ts';
@@ -43,8 +40,8 @@ export function rightsQuestion(namespace: string): object {
 }
 
 /**
- * Loads the rules for a namespace, or the cluster-wide ones if `namespace` is empty. If the review fails, nothing is
- * allowed.
+ * Loads the rules for a namespace, or the cluster-wide ones if `namespace` is empty, unless they are already known. If
+ * the server rejects the review, an empty set of rules is stored.
  */
 export async function findRights(namespace: string): Promise<void> {
   if (knowsRights(namespace)) return;

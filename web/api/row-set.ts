@@ -1,4 +1,4 @@
-/** Rows sorted by key. A list's pages are appended, and a watch event finds its position by binary search. */
+/** Rows sorted by key. A row that sorts last is appended, and any other finds its position by binary search. */
 import type { Row } from './table.ts';
 
 export class RowSet {

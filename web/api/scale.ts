@@ -11,9 +11,10 @@ const maxTries = 10;
 export const replicasOf = ({ spec }: KubernetesObject): number | undefined => Object(spec).replicas;
 
 /**
- * Scales the object at `path` to `replicas`.
+ * Scales the object at `path` to `replicas`. After a conflict, nothing is written if it already has that count.
  *
- * @throws Error if its replica count or UID differs from that in `seen`, or Failure if the server rejects the request
+ * @throws Error if it otherwise has another replica count or UID than `seen`, or Failure if the server rejects the
+ * request
  */
 export async function scaleFrom(
   path: string,

@@ -28,7 +28,7 @@ export type Schemas = Readonly<Record<string, Schema>>;
 
 const documents = new Map<string, Promise<Schemas>>();
 
-/** Returns the fields at `path`, or an empty list if the server has no schema for it. */
+/** Returns the fields at `path`, or an empty list if there is no schema for it or the document could not be fetched. */
 export async function findFields(apiVersion: string, kind: string, path: readonly string[]): Promise<Field[]> {
   if (!/^[\w./-]+$/.test(apiVersion)) return [];
   const address = `/openapi/v3/${apiVersion.includes('/') ? 'apis' : 'api'}/${apiVersion}`;

@@ -7,9 +7,12 @@ export const sessionPath = '/ui/session';
 export interface Session {
   readonly user: string;
   readonly groups: readonly string[];
-  /** The namespaces in which this user has a role. */
+  /** The namespaces in which this user has a RoleBinding. */
   readonly namespaces: readonly string[];
-  /** False if the user is authenticated by a certificate or through `kubectl proxy`, and so cannot sign out. */
+  /**
+   * False if the user is authenticated without a dashboard session, such as by a certificate or through `kubectl
+   * proxy`, and so cannot sign out.
+   */
   readonly signedIn: boolean;
   /** The time until the session should be renewed. Absent if it is not renewable. */
   readonly renewInMs?: number;

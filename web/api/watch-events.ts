@@ -6,13 +6,17 @@ export interface WatchEvent<T> {
   readonly object: T;
 }
 
-/** The server sends data at least once a minute. After this long without any, the connection is considered dead. */
+/**
+ * The server sends data at least once a minute on a watch that asks for bookmarks. After this long without any, the
+ * connection is considered dead.
+ */
 const silenceMs = 90_000;
 
 /**
- * Resolves once the watch is established. The events end when the connection closes.
+ * Resolves once the watch is established. The events end when the server ends the response. The generator throws if the
+ * connection breaks or stays silent.
  *
- * @throws Failure, also for an ERROR event
+ * @throws Failure, which the generator also throws for an ERROR event
  */
 export async function openWatch<T>(
   path: string,

@@ -1,4 +1,4 @@
-/** Failed and stale backups of the cluster state and of volumes. Pure. */
+/** Describes the state of cluster and volume backups, and what to do about a problem. Pure. */
 import type { Backups } from '../api/control-plane.ts';
 import type { Metadata } from '../api/table.ts';
 import type { Advice } from '../cluster/advice.ts';

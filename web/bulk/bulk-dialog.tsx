@@ -1,4 +1,7 @@
-/** Names every selected object, checks each with a dry run, and reports the result for each. */
+/**
+ * The confirmation dialog of a bulk action. It names every selected object, starts a dry run for each, and reports the
+ * result for each.
+ */
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { Failure } from '../api/call.ts';

@@ -1,4 +1,4 @@
-/** The actions for the selected rows. It appears below the list, so the rows do not move. */
+/** The bar of actions for the selected rows. It appears below the list, so the rows do not move. */
 import { useSignal } from '@preact/signals';
 import type { Kind } from '../api/kinds.ts';
 import type { Row } from '../api/table.ts';

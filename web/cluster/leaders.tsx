@@ -14,7 +14,7 @@ export function Leaders({ found }: { found: ControlPlane }) {
   return (
     <section class="card leaders">
       <h2>Leader history</h2>
-      {/* Hidden from screen readers, because the list below has the same information. */}
+      {/* Hidden from screen readers, which get the latest changes from the list below. */}
       <div class="lanes" aria-hidden="true">
         {lanes.map(({ name, stretches }) => (
           <Lane key={name} name={name} stretches={stretches} />

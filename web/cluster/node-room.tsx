@@ -6,12 +6,12 @@ import { formatBytes, formatCores } from '../text/quantity.ts';
 interface NodesProps {
   readonly glance: Glance;
   readonly title: string;
-  /** Also shows the requested, used and remaining amounts as text. */
+  /** Whether to also show the requested, used and remaining amounts of CPU and memory as text. */
   readonly isWhole?: boolean;
   readonly most?: number;
 }
 
-/** Lists the nodes, fullest first. */
+/** Lists the first `most` nodes of the summary: those that are not ready, then the fullest. */
 export function Nodes({ glance, title, isWhole = false, most }: NodesProps) {
   const { nodeCount = 0 } = glance;
   const nodes = (glance.nodes ?? []).slice(0, most);

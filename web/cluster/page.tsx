@@ -17,7 +17,7 @@ import { Leaders } from './leaders.tsx';
 import { MasterCards } from './master-cards.tsx';
 import { Nodes } from './node-room.tsx';
 
-/** Certificates are polled rarely, because they are valid for months. */
+/** Certificates are polled rarely, because they seldom change. */
 const rareMs = 60_000;
 
 export function ClusterPage() {

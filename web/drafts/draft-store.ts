@@ -1,8 +1,11 @@
-/** Unsaved edits. They survive navigation, and also a reload unless they are marked as memory-only. */
+/**
+ * Stores unsaved edits. They survive navigation, and also a reload unless they are memory-only or session storage
+ * cannot be written.
+ */
 import { signal } from '@preact/signals';
 
 export interface DraftOptions {
-  /** Browsers may write session storage to disk, so secret values must not go there. */
+  /** Keeps the draft out of session storage. Browsers may write that to disk, so secret values must not go there. */
   readonly isMemoryOnly?: boolean;
 }
 

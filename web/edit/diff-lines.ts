@@ -14,7 +14,7 @@ const contextLines = 3;
  */
 const maxCells = 4_000_000;
 
-/** Returns an empty list if the texts are equal. */
+/** Returns an empty list if the texts are equal, ignoring a final newline. */
 export function diffLines(before: string, after: string): DiffLine[] {
   const [from, to] = [before, after].map((text) => text.replace(/\n$/, '').split('\n')) as [string[], string[]];
   let start = 0;

@@ -19,8 +19,8 @@ export function planDrain(pods: readonly Pod[]): Fate[] {
 }
 
 /**
- * Plans again to include pods that arrived before the node was cordoned. A pod without a controller is evicted only if
- * the user has seen it.
+ * Plans again to include pods that arrived before the node was cordoned. An unfinished pod without a controller stays
+ * unless the plan that the user confirmed already listed it as `lost`.
  */
 export function replanDrain(confirmed: readonly Fate[], pods: readonly Pod[]): Fate[] {
   const seen = new Set(confirmed.filter(({ type }) => type === 'lost').map(({ pod }) => pod.metadata.uid));

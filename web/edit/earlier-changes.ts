@@ -1,4 +1,7 @@
-/** Finds the changes that users made to an object, among the versions that controllers also write. */
+/**
+ * Finds recent changes to an object's editable fields, and skips versions that changed only bookkeeping such as the
+ * status.
+ */
 import type { KubernetesObject } from '../api/object.ts';
 import { editable } from './own-change.ts';
 import { sameValue } from './values.ts';
@@ -6,20 +9,26 @@ import { sameValue } from './values.ts';
 export interface EarlierChange {
   readonly from: KubernetesObject;
   readonly to: KubernetesObject;
-  /** When the change was made, or undefined if the managed fields do not record it. */
+  /**
+   * The latest time in the managed fields, ignoring status updates, as an estimate of when the change was made.
+   * Undefined if there is none.
+   */
   readonly atMs: number | undefined;
   readonly by: string;
 }
 
 const maxChanges = 5;
 
-/** Returns the changes between consecutive versions. Both the versions and the result are newest first. */
+/**
+ * Returns up to `maxChanges` of the latest changes between consecutive versions. Both the versions and the result are
+ * newest first.
+ */
 export function earlierChanges(versions: readonly KubernetesObject[]): EarlierChange[] {
   const changes = versions.slice(1).flatMap((earlier, index) => changeBetween(earlier, versions[index]!) ?? []);
   return changes.slice(0, maxChanges);
 }
 
-/** Returns undefined if only fields that controllers or the server manage have changed. */
+/** Returns undefined if the versions differ only in what `userFields` removes, such as the status. */
 function changeBetween(earlier: KubernetesObject, later: KubernetesObject): EarlierChange | undefined {
   const [from, to] = [userFields(earlier), userFields(later)];
   if (sameValue(from, to)) return undefined;

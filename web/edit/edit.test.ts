@@ -9,7 +9,7 @@ import { type Operation, patchBetween } from './patch.ts';
 import { sameValue } from './values.ts';
 
 /**
- * Applies a JSON patch as the server does.
+ * Applies the operations that `patchBetween` produces. As on the server, a test for null matches a missing field.
  *
  * @throws Error if the patch does not apply
  */

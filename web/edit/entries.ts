@@ -1,6 +1,6 @@
 /**
- * Edits ConfigMaps and Secrets key by key. Unedited values are kept byte for byte, and binary values are never decoded
- * as text.
+ * Edits ConfigMaps and Secrets key by key. Unedited values are kept byte for byte, and binary values are not shown as
+ * text.
  */
 import type { KubernetesObject } from '../api/object.ts';
 
@@ -33,7 +33,7 @@ export function entriesOf(object: KubernetesObject, isSecret: boolean): Entry[] 
 
 /** The new value of a key, or undefined to remove the key. */
 export type Edit = { readonly text: string } | { readonly bytes: Uint8Array } | undefined;
-/** The edits, by the key of the ConfigMap or Secret. */
+/** The edits, keyed by the data key that they change. */
 export type Edits = ReadonlyMap<string, Edit>;
 
 export function withEdits(object: KubernetesObject, isSecret: boolean, edits: Edits): KubernetesObject {

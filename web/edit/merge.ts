@@ -1,7 +1,7 @@
 /**
  * A three-way merge of concurrent changes to one object. A field that only one side changed takes that side's value. If
- * both changed it differently, "mine" wins and a conflict is reported. Lists whose items have keys are merged item by
- * item; other lists are treated as one value.
+ * both changed it differently, "mine" wins and a conflict is reported. Lists whose items have unique keys are merged
+ * item by item; other lists are treated as one value.
  */
 import { fieldPath } from './field-path.ts';
 import { isRecord, itemKey, type JsonRecord, sameValue } from './values.ts';

@@ -12,7 +12,7 @@ export interface OwnChange {
 }
 
 export interface Proposal {
-  /** The current and the proposed object, both without server-managed fields. */
+  /** The current and the proposed object, both without the fields that {@link editable} removes. */
   readonly before: KubernetesObject;
   readonly after: KubernetesObject;
   readonly patch: readonly Operation[];
@@ -31,8 +31,8 @@ export function propose(change: OwnChange, current: KubernetesObject, winner: Si
 }
 
 /**
- * Removes `status`, `managedFields`, `generation` and `resourceVersion`, which controllers and the server write. The
- * server would also reject an old resourceVersion.
+ * Removes `status`, `managedFields`, `generation` and `resourceVersion`, which change without a user's edit. The server
+ * would also reject an old resourceVersion.
  */
 export function editable({ status: _, ...object }: KubernetesObject): KubernetesObject {
   const { managedFields, resourceVersion, generation, ...metadata } = object.metadata as ServersMetadata;

@@ -49,7 +49,7 @@ function compareMembers(path: string, from: JsonRecord, to: JsonRecord, operatio
 }
 
 /**
- * Returns the item key if both lists have the same items in the same order, so that they can be patched item by item.
+ * Returns the item key if both lists have the same keys in the same order, so that they can be patched item by item.
  */
 function sharedKey(from: readonly unknown[], to: readonly unknown[]): string | undefined {
   const key = itemKey([from, to]);

@@ -1,9 +1,12 @@
-/** Builds the object that restores a deleted one: its last state without the server-assigned fields. Pure. */
+/**
+ * Builds the object that restores a deleted one: its last state without the fields that cannot be reused, such as the
+ * UID, the status and a pod's node. Pure.
+ */
 import type { KubernetesObject } from '../api/object.ts';
 import { editable } from './own-change.ts';
 import { isRecord } from './values.ts';
 
-/** The server generates these labels for each new Job. */
+/** The server generates these labels for each new Job that has no manual selector. */
 const labelsOfJobs = new Set(['controller-uid', 'batch.kubernetes.io/controller-uid', 'job-name']);
 
 type Whole = KubernetesObject['metadata'] & { readonly [name: string]: unknown };

@@ -1,6 +1,6 @@
 /**
- * The earlier pod templates of a workload. Deployments keep them in ReplicaSets, and other workloads in
- * ControllerRevisions.
+ * The current and earlier pod templates of a workload. Deployments keep them in ReplicaSets, and StatefulSets and
+ * DaemonSets in ControllerRevisions.
  */
 import type { KubernetesObject } from '../api/object.ts';
 import type { JsonRecord } from './values.ts';
@@ -29,7 +29,7 @@ function read(object: KubernetesObject): Revision {
   const { annotations = {}, creationTimestamp = '' } = object.metadata;
   const { revision, data, spec } = object as KubernetesObject & { revision?: number; data?: unknown };
   const template = { ...(Object(Object(data).spec).template ?? Object(spec).template) };
-  // Remove the hash label, which the controller adds to each revision.
+  // Remove the hash label, which the Deployment controller adds to each ReplicaSet's template.
   if (template.metadata?.labels?.[hash]) {
     const { [hash]: _, ...labels } = template.metadata.labels;
     template.metadata = { ...template.metadata, labels };

@@ -19,7 +19,7 @@ export function sameValue(a: unknown, b: unknown): boolean {
   );
 }
 
-/** The fields by which Kubernetes identifies list items, most reliable first. */
+/** Fields that commonly identify list items in Kubernetes objects, in the order in which they are tried. */
 const itemKeys = [
   'name',
   'uid',
@@ -34,8 +34,8 @@ const itemKeys = [
 ];
 
 /**
- * Returns a field that uniquely identifies every item in each list. Undefined means that there is none, so a list is
- * treated as one value.
+ * Returns the first of `itemKeys` that uniquely identifies every item in each list. If there is none, callers treat a
+ * list as one value.
  */
 export function itemKey(lists: readonly (readonly unknown[])[]): string | undefined {
   return itemKeys.find((key) =>

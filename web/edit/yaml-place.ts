@@ -24,7 +24,7 @@ interface Line {
   readonly isOpen: boolean;
 }
 
-/** Returns undefined if no field name can be written at the caret. */
+/** Returns undefined unless the caret ends a line that has only indentation, an optional dash and letters. */
 export function placeAt(text: string, caret: number): Place | undefined {
   const start = text.lastIndexOf('\n', caret - 1) + 1;
   const current = /^( *)(- +)?([A-Za-z]*)$/.exec(text.slice(start, caret));

@@ -14,7 +14,7 @@ export interface Problem {
   readonly text: string;
 }
 
-/** Converts a parser error. The line number is taken from its message. */
+/** Converts a parser error. The line number is taken from its message, and defaults to 1. */
 export function problemOfText(error: Error): Problem {
   const line = Number(/\bline (\d+)/.exec(error.message)?.[1] ?? 1);
   return { line, text: error.message.split('\n')[0]!.replace(/:$/, '') };

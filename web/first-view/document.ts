@@ -11,7 +11,7 @@ class Leaf {
 
   get nextSibling(): Leaf | null {
     const siblings = this.parentNode?.childNodes ?? [];
-    // Check for the last sibling first. That is the common case, because pages are built in order.
+    // Check first whether this is the last child. That is the common case, because pages are built in order.
     return siblings.at(-1) === this ? null : (siblings[siblings.indexOf(this) + 1] ?? null);
   }
 

@@ -1,7 +1,7 @@
 /**
  * Renders the first view on a master, with the page's own components, so that the browser can hydrate it. Masters run
  * this without browser APIs (src/apiserver/dashboard/first-view.ts), and reuse the context for all users. Each
- * rendering is therefore synchronous, and first replaces all state with its own user's.
+ * rendering is therefore synchronous, and first replaces the previous user's session, permissions and data.
  */
 import { render } from 'preact';
 import { type Answers, keepSentAlong } from '../api/sent-along.ts';

@@ -58,7 +58,7 @@ export function nextQuestions(address: string, answers: Answers): readonly Quest
   return shown.filter(({ key }) => !(key in answers));
 }
 
-/** Replaces all client state, which may belong to another user. */
+/** Replaces the session, kinds, permissions, namespaces and embedded responses, which may belong to another user. */
 export function learn(address: string, answers: Answers): void {
   learnBasics(parseRoute(address).namespace, answers);
   learnNamespaces(answers[namespacesPath] as Named);

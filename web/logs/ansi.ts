@@ -1,6 +1,6 @@
 /**
- * Converts ANSI color sequences (`ESC [ … m`) into styled ranges, which last for one line. All other control characters
- * are made visible, so that a log can neither hide text nor affect the page.
+ * Converts ANSI style sequences (`ESC [ … m`) into styled ranges, which last for at most one line. Other control
+ * characters, except tabs and a trailing carriage return, are made visible, so that a log cannot use them to hide text.
  */
 
 export interface StyledRange {
@@ -49,7 +49,7 @@ export function readStyles(raw: string): StyledText {
   return { text, styles };
 }
 
-/** Shows a control character in caret notation, such as `^[`, as `cat -v` does. */
+/** Shows an ASCII control character in caret notation, such as `^[`, and any other as U+FFFD. */
 function visible(character: string): string {
   const code = character.charCodeAt(0);
   return code < 0x20 ? `^${String.fromCharCode(code + 0x40)}` : code === 0x7f ? '^?' : '\uFFFD';
@@ -89,7 +89,10 @@ function ofPalette(index: number): string {
   return nearest([Math.floor(cube / 36), Math.floor(cube / 6) % 6, cube % 6].map((level) => level * 51));
 }
 
-/** Returns the basic color with the same dominant components. The basic colors have enough contrast in both themes. */
+/**
+ * Returns the basic color with the same dominant components, or an empty string for a gray. The page has styles only
+ * for the basic colors.
+ */
 function nearest([red = 0, green = 0, blue = 0]: readonly number[]): string {
   const strongest = Math.max(red, green, blue);
   const weakest = Math.min(red, green, blue);

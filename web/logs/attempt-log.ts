@@ -1,6 +1,6 @@
 /**
  * Streams the log of one run of a container (an attempt) to its end. If the connection breaks, as when a master is
- * killed, it reconnects and resumes. It inserts a note if lines may have been rotated away meanwhile.
+ * killed, it reconnects and resumes. It inserts a note if log rotation may have removed lines meanwhile.
  */
 import { call, Failure } from '../api/call.ts';
 import { pause, persist } from '../api/persist.ts';
@@ -36,7 +36,7 @@ export interface AttemptLogOptions {
 }
 
 /**
- * Yields batches of lines until the log ends. The first batch comes as soon as the server responds, and may be empty.
+ * Yields batches of lines until the log ends. It also yields an empty batch each time a request for the log succeeds.
  *
  * @throws Failure
  */
@@ -86,8 +86,8 @@ export async function* attemptLog(options: AttemptLogOptions): AsyncGenerator<re
         attempt = { ...attempt, keptLog: kept };
         continue;
       }
-      // If the attempt has been replaced or its pod is gone, an error response means that its log no longer exists. End
-      // without an error.
+      // If the attempt has been replaced or its pod is gone, an error response usually means that its log no longer
+      // exists. End without an error.
       if (error instanceof Failure && isReplaced) return;
       if (signal.aborted || error instanceof Failure) throw error;
       await pause(retryPauseMs);
@@ -111,7 +111,10 @@ async function open(path: string, signal: AbortSignal, onCutOff: (isCutOff: bool
   }
 }
 
-/** Finds the retained log of a deleted pod. Returns undefined if the pod still exists or no node has its log. */
+/**
+ * Finds the retained log of a deleted pod. Returns undefined if none is found, if the lookup fails, or if the attempt
+ * already reads a retained log.
+ */
 async function keptLogOf({ namespace, pod, containerId, container, keptLog }: Attempt, signal: AbortSignal) {
   if (keptLog) return undefined;
   const found = await findDeletedPods({ namespace, name: pod }, signal).catch(() => []);

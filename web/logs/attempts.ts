@@ -77,7 +77,7 @@ function statusOf({ status = {} }: Pod, container: string): ContainerStatus | un
   return all.find(({ name }) => name === container);
 }
 
-/** Returns undefined if the container has not started yet, and so has no log. */
+/** Returns undefined if the pod has no such container, or the container has not started yet and so has no log. */
 export function attemptOf(pod: Pod, container: string): Attempt | undefined {
   const { name, namespace = '', uid = '' } = pod.metadata;
   const containerId = `${uid}/${container}`;

@@ -27,7 +27,8 @@ export interface DeletedPodChoice {
 }
 
 /**
- * Returns the deleted pods, newest first. The request queries every node, so send it only on demand.
+ * Returns the deleted pods whose logs are retained, newest first. The request may query every node, so send it only on
+ * demand.
  *
  * @throws Failure
  */

@@ -11,8 +11,8 @@ import { LineStore } from './line-store.ts';
 /** The limits for all logs on a page together. */
 const limits = { lines: 50_000, characters: 30_000_000 };
 /**
- * The most logs to read at once. Over HTTP/1.1, as through `kubectl proxy`, the browser has only six connections in
- * total.
+ * The most logs of existing pods to read at once. Over HTTP/1.1, as through `kubectl proxy`, the browser has only six
+ * connections per host.
  */
 const mostLogs = isHttp1() ? 3 : 50;
 /**
@@ -32,7 +32,7 @@ export interface FeedOptions {
 }
 
 export class LogFeed {
-  /** Incremented whenever {@link store} changes. */
+  /** Incremented after {@link store} changes. Changes in quick succession share one increment. */
   readonly changes = signal(0);
   /** The number of logs that are waiting for their first response. */
   readonly loading = signal(0);
@@ -46,7 +46,7 @@ export class LogFeed {
   readonly #ending = new AbortController();
   /** The pods' current attempts, by {@link Attempt.id}. */
   #attempts: ReadonlyMap<string, Attempt> = new Map();
-  /** The IDs of the attempts that are being read or have been read. */
+  /** The attempt IDs and container IDs of the logs that are being read or have been read. */
   readonly #begun = new Set<string>();
   #reading = 0;
   #readingKept = 0;
@@ -58,8 +58,9 @@ export class LogFeed {
   }
 
   /**
-   * Sets the current attempts, and starts reading the new ones. A container that starts later is read from its first
-   * line, up to the line limit.
+   * Sets the current attempts, and starts reading the new ones or queues them. The chosen beginning applies to the logs
+   * that start at once in the first non-empty call, and to those of deleted pods. Other logs are read in full, up to
+   * the line limit.
    */
   follow(attempts: readonly Attempt[]): void {
     this.#attempts = new Map(attempts.map((attempt) => [attempt.id, attempt]));

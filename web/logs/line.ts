@@ -7,7 +7,7 @@ import { readStyles, type StyledRange } from './ansi.ts';
 /** Longer lines are truncated, to keep layout fast. */
 export const maxLineCharacters = 20_000;
 
-/** The container that wrote a line. All its lines share one object. */
+/** The container that wrote a line. The lines of one attempt share one object. */
 export interface Origin {
   readonly pod: string;
   readonly container: string;
@@ -19,7 +19,10 @@ export interface LogLine {
   readonly timeMs: number;
   /** The server's timestamp, or an empty string if the line has none. */
   readonly stamp: string;
-  /** The text without color escape sequences. */
+  /**
+   * The text to display: without style escape sequences, with control characters made visible, and truncated if it is
+   * very long.
+   */
   readonly text: string;
   readonly styles: readonly StyledRange[];
   /** Whether this is a note from the dashboard instead of container output. */

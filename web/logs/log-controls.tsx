@@ -5,7 +5,7 @@ import type { LogFeed } from './feed.ts';
 
 interface LogStateProps {
   readonly feed: LogFeed;
-  /** Why no new lines will arrive, or an empty string if they may. */
+  /** Why the log is not growing, such as a waiting or terminated container. Empty if it is live. */
   readonly stillness: string;
   readonly isPrevious: boolean;
 }

@@ -18,7 +18,7 @@ export interface LogLinesProps {
   readonly firstNumber: number;
   readonly wraps: boolean;
   readonly withTimes: boolean;
-  /** Returns the prefix that names a line's source, or an empty string if there is only one log. */
+  /** Returns the prefix that names a line's source, or an empty string if none is needed. */
   readonly nameOf: (line: LogLine) => string;
   readonly find: string;
   /** The number of the line to scroll to and highlight. */

@@ -50,7 +50,7 @@ function WorkloadLogs({ name, ...source }: PodsProps & { name: string }) {
 interface LogsProps {
   /** The workload's name, or an empty string for a single pod. */
   readonly name: string;
-  /** The pods that currently exist. */
+  /** The pods to show: the existing ones, or the one deleted pod whose page this is. */
   readonly pods: readonly Pod[];
   /** Selects the deleted pods whose logs can also be shown. */
   readonly deleted?: DeletedPodChoice;
@@ -153,7 +153,7 @@ function keepOptions(all: Readonly<Record<string, string>>): void {
   if (current.page === 'object' && formatRoute(next) !== formatRoute(current)) go(next, true);
 }
 
-/** Explains why no new lines will arrive, or returns an empty string if they may. */
+/** Explains why the logs are not growing, or returns an empty string if the container is running in some pod. */
 function stillnessOf(pods: readonly Pod[], container: string, attempts: readonly Attempt[]): string {
   const [only] = pods;
   if (!only) return 'There are no pods';
@@ -161,7 +161,7 @@ function stillnessOf(pods: readonly Pod[], container: string, attempts: readonly
   return attempts.some(({ isRunning }) => isRunning) ? '' : 'No container is running';
 }
 
-/** Removes the workload's name, with which its pods' names begin. */
+/** Removes the workload's name from the start of a pod's name, if it is there. */
 function shortName(pod: string, workload: string): string {
   return pod.startsWith(`${workload}-`) ? pod.slice(workload.length + 1) : pod;
 }

@@ -4,6 +4,6 @@ export function saveFile(name: string, content: Blob): void {
   link.href = URL.createObjectURL(content);
   link.download = name;
   link.click();
-  // Release the blob after a minute, when the browser has read it.
+  // Release the blob after a minute, which gives the browser time to read it.
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }

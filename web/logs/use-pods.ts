@@ -14,11 +14,11 @@ export interface PodsProps {
   readonly pods: Kind;
   readonly namespace: string;
   readonly related: Related;
-  /** The workload's UID, used if only the pods that it owns are selected. */
+  /** The workload's UID. If `related.owned` is set, only the pods that it owns are kept. */
   readonly uid: string;
 }
 
-/** Tracks a workload's pods. The value is undefined until they are loaded. */
+/** Tracks up to {@link mostPods} of a workload's pods. The value is undefined until they are loaded. */
 export function usePods({ pods: kind, namespace, related, uid }: PodsProps): Signal<readonly Pod[] | undefined> {
   const pods = useSignal<readonly Pod[] | undefined>(undefined);
   const { labelSelector = '', owned } = related;

@@ -12,7 +12,7 @@ import { isTooLargeForUsage, maxPodsWithUsage, useTableUsage } from '../pod/use-
 import { go, type ListRoute } from '../route.ts';
 import { countOf, plural } from '../text/kind-names.ts';
 
-/** The kinds whose lists have no restore button. Users do not restore such objects, and their watch history is long. */
+/** The kinds whose lists have no restore button. Users rarely restore such objects, and their watch history is long. */
 const kindsWithoutRestore = new Set([
   'pods',
   'events',
@@ -22,7 +22,7 @@ const kindsWithoutRestore = new Set([
   'leases.coordination.k8s.io',
 ]);
 
-/** Lists all objects of a kind. The filters are stored in the URL. */
+/** Lists the objects of a kind, in one namespace or in all. The filters and the sort order are stored in the URL. */
 export function ListPage({ kind, route }: { kind: Kind; route: ListRoute }) {
   const { find, labels, sort } = route;
   const namespace = kind.namespaced ? route.namespace : '';

@@ -23,7 +23,7 @@ import { relatedTo } from '../text/related.ts';
 import { toneOf } from '../text/tone.ts';
 
 const withEntries = new Set(['configmaps', 'secrets']);
-/** Pods and the workloads that own pods. Their pages explain why pods are not ready. */
+/** Pods and the built-in workloads whose pages explain why pods are not ready. */
 const withWhy = new Set([
   'pods',
   'jobs.batch',
@@ -52,8 +52,8 @@ export function ObjectPage({ kind, route }: ObjectProps) {
   const problem = useSignal('');
   const isGone = object.value !== undefined && table.state.value === 'live' && table.rows.length === 0;
   const changes = table.changes.value;
-  // Whether the list request has finished. That includes a rejection because the user may not list the kind; the object
-  // is then fetched once, without live updates.
+  // Whether the list's first page has arrived or was rejected. If the user may not list the kind, the object is fetched
+  // once, without live updates.
   const isListed = table.state.value !== 'loading';
   useEffect(() => {
     if (!isListed) return;
@@ -150,7 +150,10 @@ function Details({ kind, object, table }: DetailsProps) {
   );
 }
 
-/** Shows the columns of the server's table, including the wide ones, so that every kind has details. */
+/**
+ * Shows the object's owners and labels, and the columns of the server's table, including the wide ones, so that every
+ * kind has details.
+ */
 function Facts({ table, object }: Pick<DetailsProps, 'table' | 'object'>) {
   const { labels = {}, ownerReferences = [], namespace = '' } = object.metadata;
   const [row] = table.rows;

@@ -1,4 +1,4 @@
-/** The buttons for an object's actions. The actions are loaded on demand, because the first page does not need them. */
+/** All object actions. They are loaded when the first action bar mounts, to keep them out of the initial bundle. */
 import { signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { Action, Target } from '../actions/action.ts';

@@ -5,7 +5,7 @@ interface ContainerChoiceProps {
   /** The effective container, which is the default until the user chooses one. */
   readonly container: string;
   readonly chosen: Signal<string>;
-  /** The containers that can be chosen. If absent, all can. */
+  /** The containers that can be chosen. The others are listed but disabled. If absent, all can be chosen. */
   readonly usable?: readonly string[];
 }
 

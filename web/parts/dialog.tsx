@@ -4,7 +4,10 @@ import { useEffect, useId, useRef } from 'preact/hooks';
 interface DialogProps {
   readonly title: string;
   readonly isWide?: boolean;
-  /** Called when the dialog closes, for any reason. The parent must then unmount it. */
+  /**
+   * Called when the browser closes the dialog, as on Escape or through {@link closeDialog}. The parent must then
+   * unmount it.
+   */
   readonly onClose: () => void;
   readonly children: ComponentChildren;
 }

@@ -28,8 +28,8 @@ export function EntryValue({ name, entry, draft, isSecret, onEdit, onReset }: En
   const size = draft ? (entry ? 'changed' : 'new') : formatBytes(entry?.bytes ?? 0);
 
   /**
-   * Handles typing, and drops the edit if the text is back to what was first shown. A hidden value is shown as an empty
-   * field, so emptying that field again must not erase the value.
+   * Handles typing, and drops the edit if the text is back to the stored value. A hidden value is shown as an empty
+   * field, so emptying that field drops the edit instead of erasing the value.
    */
   function type(next: string): void {
     if (next === (isHidden ? '' : entry?.text)) onReset();

@@ -9,7 +9,7 @@ interface LazyProps<P extends object> {
   readonly props: P;
 }
 
-/** Loads a component on demand, to keep it out of the first page's bundle. */
+/** Loads a component on demand, to keep it out of the initial bundle. It renders nothing until then. */
 export function Lazy<P extends object>({ load, props }: LazyProps<P>) {
   const found = useSignal<{ readonly Part: ComponentType<P> } | undefined>(undefined);
   useEffect(() => {

@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 
-/** A one-sentence message about the last action. */
+/** A short message about the last action, or an empty string. */
 export const notice = signal('');
 
 const shownMs = 8_000;

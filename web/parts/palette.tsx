@@ -1,4 +1,4 @@
-/** The command palette (Ctrl+K). It searches kinds, namespaces, objects and the open object's actions. */
+/** The command palette (Ctrl+K). It searches pages, kinds, namespaces, objects, unsaved drafts and actions. */
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { maySeeControlPlane } from '../api/control-plane.ts';
@@ -78,7 +78,7 @@ function objectTarget({ kind, namespace, name }: FoundObject): Target {
   return { title: name, hint, words: name, choose: () => go({ page: 'object', kind, namespace, name }) };
 }
 
-/** Returns the matching targets. Those with a word that starts with the text come first. */
+/** Returns up to `maxShown` matching targets. Those with a word that starts with the text come first. */
 function match(all: readonly Target[], text: string): Target[] {
   const rank = ({ words }: Target) => (words.split(' ').some((word) => word.startsWith(text)) ? 0 : 1);
   const found = all.filter(({ words }) => words.includes(text));

@@ -22,7 +22,7 @@ export interface QuestionProps {
    * @throws Error with the reason for a rejection
    */
   readonly attempt: ((options: ChangeOptions) => Promise<readonly Answer[]>) | undefined;
-  /** A key that covers all inputs of `attempt`. The dry run is repeated when it changes. */
+  /** A key for the inputs of `attempt`. The dry run is repeated when it changes. */
   readonly about: string;
   /** The notice to show after success. */
   readonly done: string;

@@ -9,7 +9,7 @@ export interface RoomBarProps {
   readonly isWhole?: boolean;
 }
 
-/** Shows a resource's requests and usage as two nested bars and as text. */
+/** Shows a resource's requests and usage as two nested bars, with a summary as text. */
 export function RoomBar({ label, room, format, unit = '', isWhole = false }: RoomBarProps) {
   const { of, requested, used } = room;
   const share = (amount = 0) => `${of > 0 ? Math.min(100, (100 * amount) / of) : 0}%`;

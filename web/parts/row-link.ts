@@ -8,7 +8,10 @@ export interface RowLink {
   readonly hrefOf: (row: Row) => string;
 }
 
-/** A row links to its object. An event's row links to the object that the event is about. */
+/**
+ * A row links to its object. An event's row links to the object that the event is about, if that object's kind is
+ * known.
+ */
 export function rowLink(kind: Kind, columns: readonly Column[]): RowLink {
   const own = ({ namespace, name }: Row) => formatRoute({ page: 'object', kind: kind.id, namespace, name });
   const about = kind.kind === 'Event' ? columns.findIndex(({ name }) => name === 'Object') : -1;

@@ -1,7 +1,7 @@
 /**
- * The rows of a live table. Only the visible rows are in the DOM, so 100,000 rows scroll smoothly. The arrow keys, Page
- * Up, Page Down, Home and End move the cursor, and Enter opens its row. In a list with actions, Space, Shift+arrow and
- * Ctrl+A select rows.
+ * The rows of a live table. Only the rows in and near the viewport are in the DOM, so 100,000 rows scroll smoothly. The
+ * up and down arrows, Page Up, Page Down, Home and End move the cursor, and Enter opens its row. In a list with
+ * actions, Space, Shift+arrow and Ctrl+A select rows.
  */
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';

@@ -1,4 +1,4 @@
-/** The frame around every page: the menu of kinds, the namespace selector, the command palette and the current user. */
+/** The frame around the pages of a signed-in user, with the header, the menu of kinds and the command palette. */
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { maySeeControlPlane } from '../api/control-plane.ts';

@@ -5,7 +5,7 @@ import type { Tab, TabProps } from '../tabs/tab.ts';
 import { Badge } from './badge.tsx';
 import { Lazy } from './lazy.tsx';
 
-/** Tabs are links, so that they can be shared and opened in a new window. */
+/** The tabs of an object's page. They are links, so that they can be shared and opened in a new window. */
 export function TabBar({ route, offered }: { route: ObjectRoute; offered: readonly Tab[] }) {
   const { tab: current, options: _, ...glance } = route;
   const hrefOf = (id: string) => formatRoute(id ? { ...glance, tab: id } : glance);

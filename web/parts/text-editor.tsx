@@ -12,7 +12,10 @@ interface TextEditorProps {
   readonly minLines?: number;
 }
 
-/** A text editor that grows with its content, and shows line numbers and the problems on each line. */
+/**
+ * A YAML editor that grows with its content and suggests field names. It lists the problems above the text, and marks
+ * their line numbers.
+ */
 export function TextEditor({ label, text, problems, onChange, minLines = 1 }: TextEditorProps) {
   const field = useRef<HTMLTextAreaElement>(null);
   const count = Math.max(minLines, text.split('\n').length);
@@ -26,7 +29,7 @@ export function TextEditor({ label, text, problems, onChange, minLines = 1 }: Te
     field.current!.setSelectionRange(end - starts.at(-1)!.length, end);
   }
 
-  /** Enter keeps the indentation of the current line. */
+  /** Passes keys to the suggestions first. Otherwise Enter keeps the indentation of the current line. */
   function onKeyDown(event: KeyboardEvent): void {
     if (onChange && suggestions.onKey(event, field.current!)) {
       event.preventDefault();

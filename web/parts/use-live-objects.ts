@@ -17,8 +17,8 @@ export function listPath(id: string, namespace: string): string | undefined {
 }
 
 /**
- * Returns the full objects of a small collection, and fetches them again when it changes. Returns undefined while
- * loading.
+ * Returns the full objects of a small collection, and fetches them again when it changes. Returns undefined until the
+ * first response, and an empty list if `path` is undefined.
  */
 export function useLiveObjects<T>(path: string | undefined, fieldSelector = ''): readonly T[] | undefined {
   const url = path && (fieldSelector ? `${path}?${new URLSearchParams({ fieldSelector })}` : path);

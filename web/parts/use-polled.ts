@@ -4,8 +4,8 @@ import { useLayoutEffect } from 'preact/hooks';
 const usualMs = 5_000;
 
 /**
- * Polls `ask` while the page is visible, and returns the latest result. A failed request keeps the previous result.
- * `first` is the initial value. A new `key` starts a new request at once.
+ * Polls `ask` and returns the latest result. Once there is a result, polling pauses while the page is hidden. A failed
+ * request keeps the previous result. `first` is the initial value. A new `key` restarts the polling.
  */
 export function usePolled<T>(ask: () => Promise<T>, everyMs = usualMs, first?: T, key = ''): Signal<T | undefined> {
   const answer = useSignal<T | undefined>(first);

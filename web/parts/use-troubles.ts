@@ -19,7 +19,10 @@ export function tablesOfTroubles(namespace: string): ReadonlyMap<string, LiveTab
   return new Map([...workloadKinds.flatMap((id) => open(id)), ...open('events', 'type=Warning')]);
 }
 
-/** Tracks the problems in one namespace, or in all. Returns undefined until all data is loaded. */
+/**
+ * Tracks the problems in one namespace, or in all. Returns undefined until `glance` is loaded and each table has its
+ * first page or has failed.
+ */
 export function useTroubles(namespace: string, glance: Glance | undefined): readonly Trouble[] | undefined {
   const tables = useMemo(() => tablesOfTroubles(namespace), [namespace]);
   // A layout effect starts the requests before the page is painted.

@@ -17,7 +17,7 @@ import type { Pod, Resources, Termination } from './types.ts';
 import { totalUsage, type Usage } from './usage.ts';
 import { useUsage } from './use-usage.ts';
 
-/** Usage above this share of the limit is highlighted. */
+/** Usage of at least this share of the limit is highlighted. */
 const nearLimit = 0.9;
 
 export function ContainersCard({ kind, object }: Target) {

@@ -44,7 +44,7 @@ export function describeState({ role, status }: PodContainer): { readonly text: 
   return { text: `Waiting: ${waiting.reason}`, tone: isStarting(waiting.reason) ? 'busy' : 'bad' };
 }
 
-/** Whether the waiting reason is one that every container passes through while it starts. */
+/** Whether the waiting reason is empty or is a normal step of a container's start. */
 export const isStarting = (reason: string): boolean => /^(ContainerCreating|PodInitializing|)$/.test(reason);
 
 const signals: Readonly<Record<number, string>> = {
@@ -95,7 +95,10 @@ export interface Setting {
   readonly lines: readonly string[];
 }
 
-/** Describes a container's settings. For values from Secrets and ConfigMaps it shows only the source. */
+/**
+ * Describes a container's command, arguments, ports, environment, mounts and probes. For values from Secrets and
+ * ConfigMaps it shows only the source.
+ */
 export function settingsOf(container: Container): Setting[] {
   const { command = [], args = [], ports = [], env = [], envFrom = [], volumeMounts = [] } = container;
   const sources = envFrom.map(({ prefix = '', secretRef, configMapRef }) => {

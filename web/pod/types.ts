@@ -1,4 +1,4 @@
-/** The fields of a pod that the dashboard reads. */
+/** The fields of a pod that describe its containers and their state. */
 import type { Condition, KubernetesObject } from '../api/object.ts';
 
 export interface Termination {

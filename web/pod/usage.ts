@@ -44,7 +44,7 @@ export const usageColumns: readonly Column[] = [
   { name: 'Memory', type: 'number', description: 'Working set memory of all containers.', priority: 0 },
 ];
 
-/** Appends the cells of {@link usageColumns}. They are empty for pods without a measurement. */
+/** Appends the cells of {@link usageColumns} to the rows of pods that have a measurement. */
 export function withUsage(rows: readonly Row[], usage: PodUsage): readonly Row[] {
   if (usage.size === 0) return rows;
   return rows.map((row) => {

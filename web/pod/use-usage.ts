@@ -24,7 +24,8 @@ export function isTooLargeForUsage(table: LiveTable): boolean {
 }
 
 /**
- * Polls the usage of the selected pods. Returns undefined without a selection, or if the user may not read pod metrics.
+ * Polls the usage of the selected pods. Returns undefined without a selection, or if pod metrics are not served or the
+ * user may not list them.
  */
 export function useUsage(selection: PodSelection | undefined, isPaused = false): PodUsage | undefined {
   const { namespace = '', labelSelector = '', fieldSelector = '' } = selection ?? {};
@@ -42,7 +43,10 @@ export function useUsage(selection: PodSelection | undefined, isPaused = false):
   return isAllowed ? (usage ?? none) : undefined;
 }
 
-/** Returns the usage for a pod list. It waits for the first page, which reveals the list's length. */
+/**
+ * Returns the usage for a pod list, or undefined if the list is too large or usage is unavailable. Polling waits for
+ * the first page, which reveals the list's length.
+ */
 export function useTableUsage(table: LiveTable, selection: PodSelection | undefined): PodUsage | undefined {
   const isTooLarge = selection !== undefined && isTooLargeForUsage(table);
   return useUsage(isTooLarge ? undefined : selection, table.state.value === 'loading');

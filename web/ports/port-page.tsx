@@ -6,7 +6,7 @@ import type { Target } from '../actions/action.ts';
 import { CommandLine } from '../parts/command-line.tsx';
 import { portsOf } from './ports.ts';
 
-/** The lowest local port that can be bound without root. */
+/** The lowest local port that can usually be bound without root. */
 const firstFreePort = 1024;
 
 export function PortPage({ kind, object }: Target) {

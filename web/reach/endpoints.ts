@@ -27,17 +27,17 @@ export interface Pod {
 
 export interface Endpoint {
   readonly address: string;
-  /** The pod's name, or an empty string for a manually configured address. */
+  /** The pod's name, or an empty string if the endpoint does not refer to a pod. */
   readonly pod: string;
   readonly node: string;
   readonly isReady: boolean;
-  /** Why the endpoint is not ready. */
+  /** Why the endpoint is not ready. Empty if it is ready. */
   readonly why: string;
 }
 
 /**
- * Returns the endpoints, unready ones first. `pods` are those that the Service selects, including pods without an
- * address.
+ * Returns the endpoints, unready ones first. `pods` are those that the Service selects. An unfinished pod that is in no
+ * slice, such as one without an address, is listed as not ready.
  */
 export function describeEndpoints(slices: readonly Slice[], pods: readonly Pod[]): Endpoint[] {
   const byName = new Map(pods.map((pod) => [pod.metadata.name, pod]));

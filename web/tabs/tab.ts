@@ -8,11 +8,11 @@ export interface Tab {
   readonly title: string;
   /** Whether the tab applies to the object's current state, and the user is allowed to use it. */
   readonly isOffered: (target: Target) => boolean;
-  /** Loaded when the tab is opened for the first time. */
+  /** Loads the tab's component on demand, when the tab is opened. */
   readonly load: () => Promise<ComponentType<TabProps>>;
 }
 
 export interface TabProps extends Target {
-  /** Incremented whenever the object changes. */
+  /** A counter that increases when the object's watch reports a change. */
   readonly changes: number;
 }

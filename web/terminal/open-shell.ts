@@ -10,7 +10,7 @@ export interface ShellOptions extends Omit<Command, 'command' | 'tty' | 'stdin'>
   readonly onProcess: (process: RemoteProcess) => void;
 }
 
-/** Resolves when the shell exits. */
+/** Resolves with how the session ended, such as an exit, a failed start or a lost connection. */
 export async function openShell({ onProcess, ...command }: ShellOptions): Promise<ShellEnd> {
   for (const shell of shells) {
     const process = new RemoteProcess({ ...command, command: [shell], tty: true, stdin: true });

@@ -8,7 +8,7 @@ import { call } from '../api/call.ts';
 const channels = { stdin: 0, stdout: 1, stderr: 2, status: 3, resize: 4, close: 255 } as const;
 const protocol = 'v5.channel.k8s.io';
 const messageBytes = 64 * 1024;
-/** The most unsent data to buffer in the browser. */
+/** `write` waits while the browser has more unsent data than this. */
 const maxBufferedBytes = 4 * 1024 * 1024;
 const bufferPauseMs = 10;
 
@@ -28,7 +28,10 @@ export interface Command extends Place {
 export interface Outcome {
   /** The command's exit code. Undefined if it did not start or its result is unknown. */
   readonly exitCode: number | undefined;
-  /** The command's standard error, or else the server's message. Empty on success. */
+  /**
+   * Why the command failed: its standard error, or else the server's message or a description of the connection
+   * failure. Empty on success.
+   */
   readonly message: string;
   /** Whether the connection was lost. */
   readonly isCutOff: boolean;
@@ -75,7 +78,10 @@ export class RemoteProcess {
     });
   }
 
-  /** Resolves when all bytes are queued. It waits while the send buffer is full. */
+  /**
+   * Resolves when all bytes are queued, and waits while the send buffer is full. Bytes are dropped once the connection
+   * has closed.
+   */
   async write(bytes: Uint8Array): Promise<void> {
     await this.#opened;
     for (let at = 0; at < bytes.length; at += messageBytes) {
@@ -96,7 +102,7 @@ export class RemoteProcess {
     this.#send(channels.close, Uint8Array.of(channels.stdin));
   }
 
-  /** Closes the connection, which also terminates the command. */
+  /** Closes the connection, which ends the exec session. */
   close(): void {
     this.#socket.close();
   }
@@ -126,8 +132,8 @@ export function readStatus({ status, reason, message = '', details }: Status, er
 }
 
 /**
- * Returns why a WebSocket was rejected. Browsers do not reveal that, so the request is repeated as a plain one, which
- * gets the same error.
+ * Returns why a WebSocket could not be opened. Browsers do not reveal that, so the request is repeated as a plain one,
+ * which usually gets the same error.
  */
 async function reasonOf(path: string): Promise<string> {
   const isAnswered = () => 'the WebSocket connection could not be opened';

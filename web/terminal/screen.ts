@@ -38,7 +38,7 @@ export interface Screen {
 export interface ScreenOptions {
   readonly onInput: (bytes: Uint8Array) => void;
   readonly onResize: (columns: number, rows: number) => void;
-  /** Called on Shift+Escape, to move the focus out of the terminal, which captures all other keys. */
+  /** Called on Shift+Escape, to move the focus out of the terminal, which captures Tab. */
   readonly onLeave: () => void;
 }
 

@@ -17,7 +17,7 @@ export function splitPath(path: string): Path {
 /**
  * Downloads a file or a whole directory as a tar archive.
  *
- * @throws Error with tar's message
+ * @throws Error if tar is missing or fails, or the connection fails
  */
 export async function download(
   place: Place,
@@ -45,7 +45,7 @@ export async function download(
 /**
  * Uploads a file into an existing directory, and replaces any file with the same name.
  *
- * @throws Error with the shell's message
+ * @throws Error if the shell is missing or fails, or the connection fails
  */
 export async function upload(
   place: Place,

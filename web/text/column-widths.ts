@@ -3,10 +3,13 @@ import type { Cell, Column, Row } from '../api/table.ts';
 /** The number of leading rows from which the column widths are computed. */
 export const sampleRows = 200;
 const mostCharacters = 48;
-/** On a small screen, a column does not shrink below this width. */
+/** On a small screen, a wider column shrinks to this width at most. Narrower columns do not shrink. */
 const leastCharacters = 24;
 
-/** Returns a `grid-template-columns` value in which each column's share is proportional to its longest text. */
+/**
+ * Returns a `grid-template-columns` value in which each column's share grows with its longest sampled text, up to a
+ * limit.
+ */
 export function columnWidths(columns: readonly Column[], rows: readonly Row[], withNamespace: boolean): string {
   const sample = rows.slice(0, sampleRows);
   const texts = columns.flatMap(({ name, priority }, index) =>

@@ -1,4 +1,4 @@
-/** Durations in Kubernetes' format: `12s`, `5m12s`, `3d4h`, `2y30d`. */
+/** Durations in the notation of kubectl's Age column: `12s`, `5m12s`, `3d4h`, `2y30d`. */
 
 const unitsMs = { y: 365 * 86_400_000, d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 } as const;
 
@@ -9,7 +9,10 @@ export function parseDuration(text: string): number | undefined {
   return [...parts].reduce((sum, [, count, unit]) => sum + Number(count) * unitsMs[unit as keyof typeof unitsMs], 0);
 }
 
-/** Uses one unit, or two if the first count is below 10: `45s`, `5m12s`, `3h20m`, `12h`, `2d4h`, `40d`. */
+/**
+ * Uses the largest unit that fits, and adds any remainder in the next unit if the count is below 10: `45s`, `5m12s`,
+ * `3h20m`, `12h`, `2d4h`, `40d`.
+ */
 export function formatDuration(ms: number): string {
   const entries = Object.entries(unitsMs);
   const at = entries.findIndex(([, unitMs]) => ms >= unitMs);

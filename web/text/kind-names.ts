@@ -35,7 +35,7 @@ const sections: Readonly<Record<string, readonly string[]>> = {
   Cluster: ['nodes', 'namespaces', 'events'],
 };
 
-/** Kinds that are hidden because they serve the same objects as another kind. */
+/** Kinds that the menu omits because they serve the same objects as another kind. */
 const duplicateKinds = new Set(['events.events.k8s.io']);
 
 export interface Section {

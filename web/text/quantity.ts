@@ -19,7 +19,7 @@ const suffixes: Readonly<Record<string, number>> = {
   Ei: 2 ** 60,
 };
 
-/** Returns NaN if the text is not a quantity. */
+/** Returns NaN if the text is not an unsigned quantity. */
 export function parseQuantity(text: string): number {
   const [, number, suffix = ''] = /^([\d.]+(?:[eE][+-]?\d+)?)([A-Za-z]*)$/.exec(text) ?? [];
   return Number(number) * (suffixes[suffix] ?? Number.NaN);

@@ -1,4 +1,4 @@
-/** Classifies a status as good, busy or bad. The color is only an addition to the text. */
+/** Classifies a status as good, busy, bad or plain, which sets its color. The status is always shown as text too. */
 
 export type Tone = 'good' | 'busy' | 'bad' | 'plain';
 

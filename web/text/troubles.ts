@@ -7,7 +7,7 @@ import { type Place, placeKey, workloadsByName } from './workload-names.ts';
 
 export interface Trouble extends Place {
   readonly text: string;
-  /** The state of the workload's pods, and the latest warning. */
+  /** The object's further problems, such as the state of its pods and its latest warning. */
   readonly details: readonly string[];
 }
 
@@ -25,7 +25,7 @@ export interface Found {
   /** The table of each workload kind, keyed by kind ID. */
   readonly workloads: Readonly<Record<string, Rows>>;
   readonly warnings: Rows;
-  /** The kinds that the user may open. */
+  /** The kinds that the user may list. */
   readonly kinds: readonly Kind[];
   readonly nowMs: number;
 }
@@ -33,8 +33,8 @@ export interface Found {
 type Line = Place & { readonly text: string };
 
 /**
- * Returns one row per object with a problem. Pods and ReplicaSets are grouped under their workload. The first problem
- * found for an object becomes the row's text, and the others become its details.
+ * Returns one row per object with a problem, up to `maxTroubles`. Pods and ReplicaSets are grouped under their workload
+ * where it is known. The first problem found for an object becomes the row's text, and the others become its details.
  */
 export function troublesOf({ glance, workloads, warnings, kinds, nowMs }: Found): Trouble[] {
   const { nodes = [], pods = [] } = glance;
@@ -82,7 +82,7 @@ function unreadyIn(kind: string, { columns, rows }: Rows): Line[] {
   });
 }
 
-/** Returns the recent warnings, oldest first. */
+/** Returns the recent warnings about objects whose kind is in `kinds`, oldest first. */
 function recentWarnings({ columns, rows }: Rows, kinds: readonly Kind[], nowMs: number): Line[] {
   const placeOf = (wanted: string) => columns.findIndex(({ name }) => name === wanted);
   const [seen, object, message] = ['Last Seen', 'Object', 'Message'].map(placeOf) as [number, number, number];

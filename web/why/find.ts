@@ -13,7 +13,10 @@ export interface Finding extends Reason {
   readonly pods: readonly string[];
 }
 
-/** `podNames` are the workload's pods to inspect. Pods with the same problem share one finding. */
+/**
+ * Returns the problems of a pod or workload. For a workload, `podNames` are the pods to inspect, and pods with the same
+ * problem share one finding.
+ */
 export async function findProblems(
   { kind, object }: Target,
   podNames: readonly string[],

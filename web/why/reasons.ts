@@ -4,7 +4,7 @@ import type { Pod, Termination } from '../pod/types.ts';
 
 export interface Reason {
   readonly text: string;
-  /** The message of the component that reported the problem. */
+  /** More about the problem, usually the message of the component that reported it. It may be empty. */
   readonly detail: string;
   /** The container log that is likely to have more details. */
   readonly log?: { readonly container: string; readonly isPrevious: boolean };
@@ -25,12 +25,15 @@ const setupFailures: Readonly<Record<string, string>> = {
   FailedCreatePodSandBox: 'The pod sandbox cannot be created.',
 };
 /**
- * A liveness or startup probe failure at most this long before an exit is taken as its cause. This covers the default
- * grace period.
+ * A liveness or startup probe failure more than this long before an exit is not taken as its cause. This covers the
+ * default grace period.
  */
 const probeKillMs = 60_000;
 
-/** Returns the reasons why the pod is unhealthy, or an empty list if it is healthy or starting normally. */
+/**
+ * Returns the reasons why the pod is unhealthy or not ready yet. The list is empty if it is healthy, or if its
+ * containers are still being created and there is no warning.
+ */
 export function reasonsOf(pod: Pod, warnings: readonly Warning[]): Reason[] {
   const { phase, reason = '', message = '', conditions = [] } = pod.status ?? {};
   if (phase === 'Succeeded') return [];
@@ -50,7 +53,8 @@ export function reasonsOf(pod: Pod, warnings: readonly Warning[]): Reason[] {
       { text: setupFailures[warning.reason ?? ''] ?? 'The pod cannot start yet.', detail: warning.message ?? '' },
     ];
   }
-  // The containers are fine, but the pod can still be unready because of a readiness gate or an unreachable node.
+  // No container has a problem, but the pod can still be unready, for example because of a readiness gate or an
+  // unreachable node.
   const unready = unmet('Ready');
   return unready ? [{ text: 'The pod is not ready.', detail: unready.message ?? unready.reason ?? '' }] : [];
 }

@@ -19,7 +19,7 @@ export function mayBeUnhealthy(kind: string, object: KubernetesObject): boolean 
   return (status.readyReplicas ?? status.numberReady ?? 0) < wanted;
 }
 
-/** `warnings` are the events of the workload itself. */
+/** Reports a failed Job, or pods that cannot be created. `warnings` are the events of the workload itself. */
 export function workloadReasons(kind: string, object: KubernetesObject, warnings: readonly Warning[]): Reason[] {
   const failed = conditionOf(object, 'Failed');
   if (failed) return [{ text: `The Job failed: ${failed.reason}.`, detail: failed.message ?? '' }];
@@ -43,7 +43,7 @@ function lacksPods(kind: string, object: KubernetesObject): boolean {
   return (status.replicas ?? 0) < spec.replicas;
 }
 
-/** The rows of pods that are not ready, with one pod of each status first. */
+/** Returns the rows of unready pods that are neither completed nor terminating, with one pod of each status first. */
 export function unreadyPods(columns: readonly Column[], rows: readonly Row[]): Row[] {
   const [ready, status] = ['Ready', 'Status'].map((name) => columns.findIndex((column) => column.name === name));
   const unready = rows.filter(({ cells }) => {

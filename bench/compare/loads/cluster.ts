@@ -1,6 +1,6 @@
 /**
- * Benchmarks a whole cluster: creates all Deployments at once on simulated nodes, and then measures the resource use of
- * the full cluster.
+ * Benchmarks a whole cluster on simulated nodes. It fills the cluster with Deployments, and measures how long that
+ * takes, the CPU and memory use, and a few request latencies.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '../../../e2e/support/cluster.ts';
@@ -46,8 +46,8 @@ export async function loadCluster(cluster: RunningCluster, pods: number, limitMs
     const cpuBefore = { controlPlane: cpuMs(controlPlane), simulator: cpuMs([simulator!]) };
     const { available, seconds } = await deploy(client, 'load', pods, limitMs);
     if (available < pods) {
-      // No rate is reported: Deployment status lags under this load, so a partial count would understate the
-      // throughput.
+      // The CPU time per pod is not reported: Deployment status lags under this load, so the partial pod count would be
+      // too low.
       note(less('Stopped unfinished at the time limit', 's'), limitMs / 1_000);
       note(more('Available by then', 'pods'), available);
       note(peakMemory, peakMiB);

@@ -1,4 +1,7 @@
-/** Benchmarks the etcd API with etcd's load generator, and measures the write outage when the leader fails. */
+/**
+ * Benchmarks a store that serves the etcd API: its throughput under etcd's load generator, its memory afterwards, and
+ * the write outage when the leader fails.
+ */
 import { execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';

@@ -9,8 +9,8 @@ import type { Peers } from '../install-peers.ts';
 import type { RunningStore } from './types.ts';
 
 /**
- * The flags that give etcd Trimast's election timeout. etcd requires the timeout to be at least five heartbeat
- * intervals.
+ * The flags that shorten etcd's election timeout, for a fair comparison with Trimast's. etcd requires the timeout to be
+ * at least five heartbeat intervals.
  */
 const tunedFlags = ['--election-timeout=150', '--heartbeat-interval=30'];
 

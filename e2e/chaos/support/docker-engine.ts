@@ -55,7 +55,8 @@ export async function startOwnEngine(): Promise<DockerEngine & { readonly host: 
   const socket = join(folder, 'docker.sock');
   const log = openSync(join(folder, 'dockerd.log'), 'w');
   const places = ['data-root', 'exec-root'].flatMap((name) => [`--${name}`, join(folder, name)]);
-  // Containers reach each other and the host over one bridge, without iptables rules, forwarding or outside access.
+  // Keeps dockerd from changing the host's iptables rules and forwarding, and from creating its default bridge.
+  // Containers on a network that a test creates can reach each other and the host, but not the outside.
   const quiet = ['--iptables=false', '--ip6tables=false', '--ip-forward=false', '--ip-masq=false', '--bridge=none'];
   const daemon = spawn(
     'dockerd',

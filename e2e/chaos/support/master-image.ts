@@ -28,7 +28,6 @@ export const masterCommand = [
   'master',
 ];
 
-/** Builds the image under `tag`. */
 export async function buildMasterImage(tag: string): Promise<void> {
   const context = mkdtempSync(join(tmpdir(), 'trimast-image-'));
   try {

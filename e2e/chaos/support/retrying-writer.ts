@@ -1,5 +1,6 @@
 /**
- * A client with a typical retry policy. Like the client libraries, it retries connection failures and server errors.
+ * A client with a typical retry policy. Like the client libraries, it retries connection failures, server errors and
+ * 429 responses.
  */
 import { ApiError } from '../../../src/api/status.ts';
 import { resources } from '../../../src/api/types.ts';

@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 
 export interface Result {
   readonly event: 'result';
-  /** The number of successful writes. */
+  /** The number of acknowledged writes. A program may leave deletes out of this count. */
   readonly acknowledged: number;
   readonly refused: number;
   /** Whether the client's final view matches what was written. */

@@ -1,4 +1,7 @@
-/** Finds Go, Python and Helm. If a tool is missing, the reason is reported and the tests that need it are skipped. */
+/**
+ * Finds Go and Helm, builds the Go test programs, and installs Python packages. An unavailable tool is usually returned
+ * as `missing` with the reason, so that the tests that need it can be skipped.
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

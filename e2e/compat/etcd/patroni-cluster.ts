@@ -78,7 +78,7 @@ export class PatroniCluster {
     await Promise.all([...this.servers.values()].map((server) => server.kill()));
   }
 
-  /** Sends the query to the current primary, and retries until it gets a response. */
+  /** Sends the query to the current primary, and retries for up to `timeoutMs` until it gets a response. */
   async #ask(query: string, timeoutMs: number): Promise<{ primary: string; answer: string }> {
     return waitFor(`a primary that answers ${query}`, () => this.#try(query), timeoutMs);
   }

@@ -8,7 +8,7 @@ import { PatroniCluster } from './patroni-cluster.ts';
 
 const contentTimeoutMs = 90_000;
 
-/** The etcd that Patroni uses, or a substitute. */
+/** The cluster that serves the etcd API to Patroni, with controls to kill and restart its members. */
 export interface KillableStore {
   readonly etcd: EtcdSection;
   readonly members: readonly string[];

@@ -24,7 +24,7 @@ class Session {
     this.database = database;
   }
 
-  /** Returns the first field of the first row, or undefined if the database does not respond. */
+  /** Returns the first line of psql's output, or undefined if psql exits or prints nothing within `timeoutMs`. */
   async ask(query: string, timeoutMs: number): Promise<string | undefined> {
     const psql = this.#psql ?? this.#connect();
     const line = new Promise<string | undefined>((resolve) => {
@@ -79,7 +79,7 @@ export class Primaries {
     this.#done = this.#run();
   }
 
-  /** Runs a query on the named database. */
+  /** Runs a query on the named database, over a new connection. Returns the first row, or undefined if none arrives. */
   async query(name: string, query: string): Promise<string | undefined> {
     const session = new Session(this.#databaseOf(name));
     try {

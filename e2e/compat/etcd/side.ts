@@ -81,7 +81,10 @@ export class Side {
   }
 }
 
-/** Masks values that always differ (IDs, addresses, revisions, sizes, times), and sorts the members. */
+/**
+ * Drops log lines, masks values that differ between the sides (such as IDs, addresses, revisions, sizes and times), and
+ * sorts the members.
+ */
 export function normalize(output: string): string {
   const lines = output
     .split('\n')

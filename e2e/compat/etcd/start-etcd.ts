@@ -11,7 +11,7 @@ export interface RunningEtcd {
   readonly tls: readonly string[];
   readonly names: readonly string[];
   readonly pids: readonly number[];
-  /** Returns the name of the leader. */
+  /** Returns the name of the leader, and throws if there is none. It works only for a cluster without TLS. */
   leader(): Promise<string>;
   /** Kills the member with SIGKILL. */
   kill(name: string): Promise<void>;

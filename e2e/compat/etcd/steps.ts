@@ -1,6 +1,6 @@
 /**
- * The etcdctl commands that run on both sides, in order. Text in braces is a value that an earlier step captured on the
- * same side. All keys are under `cmp/`, so that a Kubernetes cluster's own keys do not interfere.
+ * The etcdctl and etcdutl commands that run on both sides, in order. Text in braces is a variable of that side, usually
+ * captured by an earlier step. The keys start with `cmp`, so that a Kubernetes cluster's own keys do not interfere.
  */
 export interface Step {
   readonly name: string;

@@ -1,4 +1,7 @@
-/** Replaces values that differ between clusters or runs with placeholders. All other output is compared. */
+/**
+ * Prepares kubectl's output for comparison: replaces values that differ between clusters or runs with placeholders, and
+ * removes known differences.
+ */
 const alphabet = '[bcdfghjklmnpqrstvwxz2456789]';
 
 const rules: readonly (readonly [RegExp, string])[] = [
@@ -48,7 +51,10 @@ const collapse = (line: string) => line.replace(/(?<=\S)[ \t]{2,}/g, '  ').trimE
 /** Matches field descriptions, which are indented lines without a type. */
 const description = /^ {4}(?! *enum: | *\S+\t<).*\n|^\s*\n/gm;
 
-/** Returns the text without the parts that are not compared. `command` is the command that printed it. */
+/**
+ * Returns the text with placeholders for varying values, and without the parts that are not compared. `command` is the
+ * command that printed it.
+ */
 export function normalise(printed: string, command = ''): string {
   const text = /^kubectl explain\b/.test(command) ? printed.replace(description, '') : printed;
   const replaced = [...left, ...rules].reduce((result, [pattern, word]) => result.replace(pattern, word), text);

@@ -1,9 +1,9 @@
 /**
- * Parses command lists. Each line is one shell command, which runs in the `inputs` directory.
+ * Parses command lists. Each line is a comment or one shell command, which runs in the `inputs` directory.
  *
  *   # text     a comment
  *   $ command  output and exit code are compared
- *   % command  retried for up to a minute to wait for controllers; output is not compared
+ *   % command  retried for up to a minute to wait for controllers; must succeed, but output is not compared
  *   - command  cleanup; nothing is compared
  */
 export interface Step {
@@ -28,7 +28,10 @@ export function parseSteps(file: string, text: string): Step[] {
   return steps;
 }
 
-/** Whether the command only reads, so that it can be repeated until controllers have caught up. */
+/**
+ * Whether the command starts with a known read-only kubectl command, so that it can be repeated until controllers have
+ * caught up.
+ */
 export function isReadOnly(command: string): boolean {
   return /^kubectl( -n \S+)? (get|describe|events|rollout (history|status)|auth can-i|cluster-info|api-resources|diff|wait)\b/.test(
     command,

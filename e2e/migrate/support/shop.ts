@@ -83,7 +83,8 @@ function jobSpec() {
 }
 
 /**
- * Returns the objects that k3s' provisioner would create: the class, and a volume in a node directory for each claim.
+ * Returns a manifest that imitates k3s's local storage: the `local-path` StorageClass, and a hostPath volume for each
+ * of the shop's claims.
  */
 export function localPathVolumes(node: string, directory: string): string {
   const volume = (name: string, storage: string) => ({
@@ -198,7 +199,10 @@ ln private/key hard; ln -s private/key soft; ln -s /nowhere dangling; mkfifo pip
 chown -R 1234:5678 private setuid; chown -h 42:43 soft; chmod 2750 private; chmod 400 private/key; chmod 4755 setuid
 touch -d 2001-02-03T04:05:06Z random; chown 7:8 .; chmod 751 .`;
 
-/** Describes the files, including link counts, independently of the migration's own checksums. */
+/**
+ * A script that prints the files' names, metadata and link counts, and checksums of some of them. It does not rely on
+ * the migration's own checksums.
+ */
 export const describeFiles = `cd /data; export LC_ALL=C
 find . | sort | while read -r name; do printf '%q\\n' "$name"; done
 find . ! -type d -exec stat -c '%N %F %a %u:%g %h %s %Y' {} + | sort

@@ -1,4 +1,7 @@
-/** An image of this machine's bash, GNU tools and psql. It stands in for Debian's image in helper pods. */
+/**
+ * The name of an image built from this machine's bash, GNU tools and psql. The shop's pods use it, and it stands in for
+ * Debian's image in helper pods.
+ */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';

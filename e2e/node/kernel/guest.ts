@@ -66,7 +66,8 @@ async function makeGuest(folder: string): Promise<void> {
 
 /**
  * Runs `test.sh` from the directory `files` in the guest, with the product at /opt/trimast. Resolves to the script's
- * exit code and output. The guest is cached in `folder` for later runs.
+ * exit code and output. If the script left none, the code is 1 and the output is the guest's console. The guest is
+ * cached in `folder` for later runs.
  */
 export async function runInGuest(folder: string, files: string): Promise<{ code: number; log: string }> {
   mkdirSync(folder, { recursive: true });

@@ -18,7 +18,7 @@ interface Block {
 
 export class Guide {
   readonly page: string;
-  /** Commands that the prose mentions. */
+  /** The inline code spans of the prose that look like commands, according to `programs`. */
   readonly mentions: readonly string[];
   readonly #blocks: Block[] = [];
   readonly #taken = new Set<Block>();

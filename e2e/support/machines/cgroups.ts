@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 const root = '/sys/fs/cgroup';
 
-/** Returns the cgroup mount points: one per v1 controller, the v2 hierarchy, or both. */
+/** Returns the mount points of this host's cgroup hierarchies, both v1 and v2. */
 function hierarchies(): string[] {
   return readFileSync('/proc/self/mountinfo', 'utf8')
     .split('\n')
@@ -13,7 +13,7 @@ function hierarchies(): string[] {
     .filter((place) => place === root || place.startsWith(`${root}/`));
 }
 
-/** `folder` on the host is mounted at `place` in the machine. */
+/** A machine's cgroup in one hierarchy. `folder` on the host is mounted at `place` in the machine. */
 export interface MachineCgroup {
   readonly folder: string;
   readonly place: string;

@@ -62,7 +62,7 @@ interface Installed {
   readonly text: string;
 }
 
-/** Parses the stanzas of /var/lib/dpkg/status. */
+/** Parses /var/lib/dpkg/status, and returns the installed packages. */
 function parseStatus(text: string): Installed[] {
   return text
     .split('\n\n')

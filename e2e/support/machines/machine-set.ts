@@ -1,4 +1,7 @@
-/** A set of machines in a private network. All its state is in one directory, so any process can reopen it. */
+/**
+ * A set of machines in a private network. Its settings and disks are in one directory, from which any process can
+ * reopen it.
+ */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -19,12 +22,15 @@ export interface SetOptions {
   readonly losesUnsyncedWrites?: boolean;
 }
 
-/** The number of machine addresses in the network. */
+/** The most machines that a set can ever have. Removed machines count too, because addresses are not reused. */
 const maxMachines = 240;
 
 export class MachineSet {
   readonly folder: string;
-  /** A unique ID that names the set's resources outside its directory. */
+  /**
+   * An ID derived from the directory's path. It names the set's resources outside that directory, such as its network
+   * namespace and cgroups.
+   */
   readonly id: string;
   readonly #options: SetOptions;
   /** The machines in address order. A removed machine leaves an empty slot, so that its address is not reused. */

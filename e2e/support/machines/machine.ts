@@ -24,12 +24,12 @@ const joinCgroups = 'while [ "$1" != -- ]; do echo $$ >"$1/cgroup.procs"; shift;
 const bootTimeoutMs = 30_000;
 
 export interface MachineOptions {
-  /** The host directory with all of this machine's state. */
+  /** The host directory with this machine's disk, console log and PID file. */
   readonly folder: string;
   readonly name: string;
   /** The machine's position in its set, starting at 1. */
   readonly index: number;
-  /** The set's ID, which names the network namespace and the cgroups. */
+  /** The set's ID, which names the set's network namespace and prefixes the name of this machine's cgroups. */
   readonly set: string;
   /** A Debian root directory. It is never written to. */
   readonly root: string;
@@ -159,7 +159,10 @@ export class Machine {
     return run(program!, args, input);
   }
 
-  /** @throws Error with the command's output if it fails. */
+  /**
+   * Runs a command in the machine and returns its standard output.
+   * @throws Error with the command's output if it fails
+   */
   async must(...command: string[]): Promise<string> {
     return succeeded([`${this.name}:`, ...command], await this.run(...command));
   }
@@ -252,7 +255,7 @@ export class Machine {
     const files = {
       hostname: name,
       hosts,
-      // No DNS server listens at the gateway, so lookups fail immediately.
+      // Lookups fail immediately, unless a test runs a DNS server at the gateway.
       'resolv.conf': `nameserver ${gateway}`,
       'machine-id': randomUUID().replaceAll('-', ''),
     };

@@ -12,7 +12,7 @@ const prefix = '192.168.50';
  */
 export const gateway = `${prefix}.1`;
 
-/** `index` counts from 1. */
+/** Returns the address of the machine at position `index` in its set, counting from 1. */
 export function addressOf(index: number): string {
   return `${prefix}.${10 + index}`;
 }

@@ -30,8 +30,8 @@ export function run(command: string, args: readonly string[], input = ''): Promi
 }
 
 /**
- * `input` holds the lines for standard input.
- * @throws Error with the program's output if it fails.
+ * Runs a program with the lines of `input` on standard input, and returns its standard output.
+ * @throws Error with the program's output if it fails
  */
 export async function must(command: string, args: readonly string[], input: readonly string[] = []): Promise<string> {
   return succeeded([command, ...args], await run(command, args, input.map((line) => `${line}\n`).join('')));

@@ -14,7 +14,8 @@ export function postgresOnDefaultClaim(node: string): string {
   const labels = { app: 'db' };
   const pod = {
     nodeSelector: { 'kubernetes.io/hostname': node },
-    // On SIGTERM, PostgreSQL keeps serving its connected clients, so it uses the whole grace period.
+    // After SIGTERM, PostgreSQL waits for its clients to disconnect, so with a connected client it uses the whole grace
+    // period.
     terminationGracePeriodSeconds: 15,
     securityContext: { runAsUser: postgresUser, runAsGroup: postgresUser },
     containers: [

@@ -58,8 +58,8 @@ function persistent(node: string, name: string, source: object): Placed[] {
 }
 
 /**
- * Returns the Node `name`, and an object with the same name for each other kind that the node authorizer has a rule
- * for.
+ * Returns the Node `name` and objects of other kinds that belong to it and have the same name, such as its Lease, a
+ * pod, and the pod's Secret.
  */
 function namesakes(name: string): Placed[] {
   const [storage, resource] = ['/apis/storage.k8s.io/v1', '/apis/resource.k8s.io/v1'];

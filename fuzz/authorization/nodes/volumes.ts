@@ -33,7 +33,10 @@ function sharedSources(name: string, secretRef: object): Record<string, Source> 
   };
 }
 
-/** Returns the pod volume sources, keyed by `TYPE` or `TYPE-VARIANT`. Each references objects called `name`. */
+/**
+ * Returns the pod volume sources, keyed by `TYPE` or `TYPE-VARIANT`. Where a source references an object, that object
+ * is called `name`.
+ */
 export function podSources(name: string): Record<string, Source> {
   const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
   const projected = (source: object) => ({ sources: [source] });

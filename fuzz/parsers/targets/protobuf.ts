@@ -29,7 +29,7 @@ function varint(value: number): Buffer {
 
 const nested = (field: number, bytes: Buffer) => Buffer.concat([varint(field * 8 + 2), varint(bytes.length), bytes]);
 
-/** Generates well-formed fields with low field numbers, which every schema has. */
+/** Generates well-formed fields with low field numbers, which a schema is likely to define. */
 function anyMessage(prng: Prng, depth = 0): Buffer {
   const field = () => {
     const number = prng.chance(0.7) ? prng.integer(1, 4) : prng.integer(1, 14);

@@ -1,4 +1,6 @@
-/** Fuzzes a SPDY session as client or server. Its streams are echoed, ignored or refused. */
+/**
+ * Fuzzes a SPDY session as client or server. Its streams are echoed, answered with random bytes, destroyed or refused.
+ */
 import { setImmediate as turn } from 'node:timers/promises';
 import { constants, deflateRawSync } from 'node:zlib';
 import type { Prng } from '../../../src/lib/prng.ts';

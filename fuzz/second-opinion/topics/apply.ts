@@ -1,6 +1,6 @@
 /**
- * Server-side apply: several managers apply and update one object. Compares field ownership after each step, and the
- * conflicts.
+ * Generates server-side apply cases, in which several managers apply and update one object. After each step, the
+ * comparison covers the object and its field ownership, or else the conflicts or the refusal.
  */
 import type { ManagedFieldsEntry } from '../../../src/api/generated/types/meta-v1.ts';
 import {

@@ -1,6 +1,6 @@
 /**
- * Checks the protobuf encoding of every kind: Go must decode Trimast's bytes like its own, and Trimast must decode Go's
- * bytes as Go does.
+ * Checks the protobuf encoding of the built-in kinds that have one, except those in `elsewhere`. Go must decode
+ * Trimast's bytes like its own, and Trimast must decode Go's bytes to the original object.
  */
 import { decodeProtobuf } from '../../../src/api/codec/protobuf/decode.ts';
 import { encodeProtobuf } from '../../../src/api/codec/protobuf/encode.ts';

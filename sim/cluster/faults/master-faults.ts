@@ -68,7 +68,7 @@ export const masterFaults: Readonly<Record<string, Fault>> = {
   },
 
   'late-caches': lateCaches,
-  /** Listing `lateCaches` twice doubles its likelihood, because most known controller bugs come from stale caches. */
+  /** Listing `lateCaches` twice makes it more likely, because stale caches are a common cause of controller bugs. */
   'more-late-caches': lateCaches,
 
   'failing-writes'({ nemesis, prng }) {

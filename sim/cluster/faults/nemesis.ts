@@ -14,7 +14,7 @@ export class Nemesis {
   readonly #impairedUntilMs = new Map<Host, number>();
   writeFailureChance = 0;
   strikes = 0;
-  /** The time by which all faults injected so far have ended. */
+  /** The latest end time of the faults that `lasts` has recorded. */
   endsMs = 0;
 
   constructor(world: World) {
@@ -78,7 +78,10 @@ export class Nemesis {
     });
   }
 
-  /** Whether the host's process is running and no fault has impaired the host in the last `forMs`. */
+  /**
+   * Whether the host's process is running, and the host was not a victim of a fault in the last `forMs`. Some faults,
+   * such as delayed caches, have no victims.
+   */
   isHealthy(host: Host, forMs = 0): boolean {
     const untilMs = this.#impairedUntilMs.get(host) ?? Number.NEGATIVE_INFINITY;
     return host.lane !== undefined && untilMs + forMs <= this.#world.events.nowMs;

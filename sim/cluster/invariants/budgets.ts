@@ -1,6 +1,7 @@
 /**
- * An eviction never takes an application below its PodDisruptionBudget. As in Kubernetes, a budget is computed from
- * caches, so it may not yet reflect a pod that has just failed or a workload that has just grown.
+ * Checks that no eviction takes an application below its PodDisruptionBudget. As in Kubernetes, a budget is computed
+ * from caches, so the check tolerates one that does not yet reflect a pod that has just failed or a workload that has
+ * just grown.
  */
 import type { Deployment } from '../../../src/api/generated/types/apps-v1.ts';
 import type { Pod } from '../../../src/api/generated/types/core-v1.ts';

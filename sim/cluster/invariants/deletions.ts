@@ -13,7 +13,10 @@ import type { World } from '../world.ts';
 /** Resources that are deleted without a request: Events expire, and an IPAddress is deleted with its Service. */
 const selfRemoving = new Set(['events', 'ipaddresses']);
 
-/** The kinds that each controller may delete. Other invariants check whether each such deletion was justified. */
+/**
+ * The kinds that each of these controllers may delete; `objection` has separate rules for the other actors. Some of
+ * these deletions, such as evictions for a taint, are checked further by other invariants.
+ */
 const deletableKinds: Readonly<Record<string, readonly string[]>> = {
   'deployment-controller': ['ReplicaSet'],
   'replicaset-controller': ['Pod'],

@@ -1,6 +1,6 @@
 /**
- * Checks the calls to the container runtimes: at most one pod runs per StatefulSet identity, and no active pod is
- * stopped.
+ * Checks the calls to the container runtimes: at most one pod runs per StatefulSet identity (except after a forced
+ * deletion), a pod does not share a volume with its predecessor, and no active pod is stopped.
  */
 import type { Pod } from '../../../src/api/generated/types/core-v1.ts';
 import { MASTER_WAIT_MS } from '../../../src/node-agent/pod/start-gate.ts';

@@ -1,6 +1,6 @@
 /**
- * Checks that controllers create no more pods than an owner specifies, and that the scheduler never exceeds a node's
- * CPU capacity. As in Kubernetes, neither is guaranteed right after a write with an unknown outcome.
+ * Checks that no ReplicaSet or Job creates more active pods than it specifies, and that the scheduler never exceeds a
+ * node's CPU capacity. As in Kubernetes, neither is guaranteed right after a write with an unknown outcome.
  */
 import type { Node, Pod } from '../../../src/api/generated/types/core-v1.ts';
 import { type KubernetesObject, resources } from '../../../src/api/types.ts';

@@ -35,7 +35,10 @@ export function withoutEvents(client: ApiClient): ApiClient {
   });
 }
 
-/** Records in `requests` which actor requests each deletion, and which writes have an unknown outcome. */
+/**
+ * Wraps the client to record in `requests` which actor requests each deletion, and which creations and bindings have an
+ * unknown outcome.
+ */
 export function withRequestsNoted(client: ApiClient, actor: string, requests: Requests): ApiClient {
   const { pods } = resources;
   return overriding(client, {

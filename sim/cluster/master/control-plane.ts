@@ -1,6 +1,6 @@
 /**
- * The components that a master runs on top of its store. Those that need no socket are assembled by the real functions
- * in `src/server`.
+ * The components that a simulated master runs on top of its store. The API, the scheduler and the controllers are
+ * assembled by the real functions in `src/server`, without sockets.
  */
 import type { Server } from '@grpc/grpc-js';
 import { resources } from '../../../src/api/types.ts';

@@ -1,4 +1,4 @@
-/** Bugs that occurred in a released version. */
+/** Mutants that reintroduce bugs from released versions. */
 import type { Mutant } from './mutant.ts';
 
 export const releasedBugs: readonly Mutant[] = [

@@ -1,4 +1,7 @@
-/** A TCP connection between two processes: ordered, retransmitted across a partition, and reset when one end dies. */
+/**
+ * A TCP connection between two processes: ordered, and retransmitted across a partition. It is reset when one process
+ * dies. After a power failure, the other end notices only when its data reaches the rebooted machine.
+ */
 import { ApiError } from '../../../src/api/status.ts';
 import type { Lane } from '../../runtime/lane.ts';
 import { currentHost, type Host, sleep } from './host.ts';

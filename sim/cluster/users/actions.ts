@@ -18,7 +18,10 @@ const { deployments, replicaSets, statefulSets, daemonSets, jobs, pods, configMa
 const owners = [deployments, statefulSets, daemonSets, jobs, widgets];
 const drainRounds = 8;
 
-/** Returns the live objects in the users' namespaces that satisfy `matches`, for each kind that has some. */
+/**
+ * Returns the objects in the users' namespaces that satisfy `matches`, for each kind that has some. It leaves out
+ * `kube-root-ca.crt` and objects that are being deleted.
+ */
 function candidates({ world }: Users, kinds: readonly GroupVersionResource[], matches: (one: TypedObject) => boolean) {
   const isCandidate = (object: KubernetesObject) =>
     namespaces.includes(object.metadata!.namespace!) &&
@@ -55,7 +58,10 @@ function onOne(
   };
 }
 
-/** Copies an object for a new create request, without its status, its node and the metadata that the server sets. */
+/**
+ * Copies an object for a new create request, without its status or a pod's node. Of the metadata, it keeps only the
+ * name, labels, owner references and finalizers.
+ */
 function copyOf([resource, { status: _, ...object }]: Manifest): Manifest {
   const { name, labels, ownerReferences, finalizers } = object.metadata!;
   const copy: KubernetesObject = structuredClone({
@@ -118,9 +124,9 @@ async function taint(users: Users): Promise<void> {
 }
 
 /**
- * Deletes the Node of a running machine, and later restarts its agent, which registers again. No other fault hits the
- * machine meanwhile: if it became unreachable while it has no Node, its pods would keep running beside their
- * replacements.
+ * Deletes the Node of a running machine, and later restarts its agent, which registers again. Meanwhile the machine is
+ * marked as impaired, so that most node faults skip it: if it became unreachable while it has no Node, its pods would
+ * keep running beside their replacements.
  */
 async function deleteLiveNode(users: Users): Promise<void> {
   const { prng, history, machines, nemesis } = users.world;
@@ -160,7 +166,7 @@ export const actions: Readonly<Record<string, Action>> = {
     await users.create(copyOf(target), target[1].metadata!.namespace);
   }),
 
-  /** Copies an object into the other namespace, including its owner references. */
+  /** Copies an object into the other namespace, including its owner references. It skips a pod that has a claim. */
   copy: onOne([pods, replicaSets, configMaps, widgets], async (users, target) => {
     const [resource, object] = target;
     if (resource === pods && claimsOf(object as Pod).length > 0) return;

@@ -18,7 +18,10 @@ const outOfService = 'node.kubernetes.io/out-of-service';
 const keyOf = ({ metadata }: TypedObject): ObjectKey => ({ namespace: metadata?.namespace, name: metadata!.name! });
 
 export class Users extends Host {
-  /** The UIDs of pods that are removed without waiting for their node: by force, or because the node was retired. */
+  /**
+   * The UIDs of pods that may be removed without waiting for their node, because a user requested a forced deletion or
+   * retired the node.
+   */
   readonly forced = new Set<string>();
   /** The number of actions in progress. */
   busy = 0;
@@ -48,7 +51,10 @@ export class Users extends Host {
     this.#run(() => this.#tidyUp());
   }
 
-  /** Waits until the next action. Follow-ups come in bursts, but leave the mean rate of actions unchanged. */
+  /**
+   * Waits until the next action. Follow-ups come in bursts, so the other pauses are lengthened to keep the mean rate of
+   * actions about the same.
+   */
   async #pause(): Promise<void> {
     const { prng, scenario } = this.world;
     if (prng.chance(scenario.followUpChance)) return sleep(prng.pick([10, 50, 300]));
@@ -135,7 +141,10 @@ export class Users extends Host {
     await this.insist(() => this.create(manifest, namespace), 'AlreadyExists');
   }
 
-  /** Repeats a request until it succeeds or fails with the reason `accepted`. */
+  /**
+   * Repeats a request until it succeeds or fails with the reason `accepted`. An `Invalid` error, or one that is not an
+   * ApiError, is rethrown.
+   */
   async insist(send: () => Promise<unknown>, accepted: 'AlreadyExists' | 'NotFound'): Promise<void> {
     for (;;) {
       try {

@@ -1,4 +1,7 @@
-/** The `helm` add-on: the kinds HelmChart and HelmChartConfig, and the account that Helm's Jobs use. */
+/**
+ * The `helm` add-on: the kinds HelmChart and HelmChartConfig, an admission policy that lets only cluster administrators
+ * write them, and the service account that Helm's Jobs use.
+ */
 import { helmDefinitions } from '../helm/definitions.ts';
 import { helmAddonName, helmGroup, helmServiceAccount } from '../helm/types.ts';
 import { type BuiltInAddon, keepAnnotation, type Manifest, systemNamespace } from '../types.ts';

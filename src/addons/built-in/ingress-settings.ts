@@ -1,4 +1,4 @@
-/** Traefik's configuration, chosen so that no request fails or is repeated during a rollout. */
+/** Traefik's configuration, chosen to avoid failed or repeated requests during a rollout. */
 
 /** The port of each entry point. `traefik` serves the probes and Prometheus metrics, and is not published. */
 export const ports = { web: 80, websecure: 443, traefik: 8080 } as const;

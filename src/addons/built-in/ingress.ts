@@ -1,6 +1,6 @@
 /**
- * The `ingress` add-on: Traefik, for Ingress, Gateway API and Traefik's own kinds. By default one pod runs on every
- * node, so that a request is served on the node that receives it and keeps the client's address.
+ * The `ingress` add-on: Traefik, for Ingress, Gateway API and Traefik's own kinds. It runs as a DaemonSet, so that a
+ * request is served on the node that receives it and keeps the client's address.
  */
 import { readFileSync } from 'node:fs';
 import type { BuiltInAddon, Manifest, OptionValues } from '../types.ts';

@@ -13,7 +13,10 @@ export interface HelmCommand {
   readonly files: Readonly<Record<string, string>>;
 }
 
-/** The data of the Secrets (in Base64) and ConfigMaps that the chart names, by object name. */
+/**
+ * The data of the Secrets (in Base64) and ConfigMaps that the chart or its HelmChartConfig names, by object name. A
+ * missing object maps to undefined.
+ */
 export interface Sources {
   readonly secrets: ReadonlyMap<string, Readonly<Record<string, string>> | undefined>;
   readonly configMaps: ReadonlyMap<string, Readonly<Record<string, string>> | undefined>;

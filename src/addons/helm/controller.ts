@@ -64,7 +64,10 @@ export class HelmController implements Runnable {
   readonly #definitions: Informer<TypedObject>;
   readonly #configs: Informer<HelmChartConfig>;
   readonly #unusedConfigs: Runnable;
-  /** When this controller first saw each guard that is not yet recorded in the chart's status, by chart key. */
+  /**
+   * The guard that this controller last had to record in each chart's status, and when it first saw that guard, by
+   * chart key.
+   */
   readonly #newGuards = new Map<string, { readonly id: string; readonly sinceMs: number }>();
 
   constructor(context: ControllerContext, cluster: ClusterObjects) {
@@ -265,7 +268,10 @@ export class HelmController implements Runnable {
   }
 }
 
-/** Returns why the chart is not ready. The last error stays visible while Helm retries. */
+/**
+ * Returns why the chart is not ready, or undefined. While Helm retries, the last error stays visible unless the new pod
+ * has a problem of its own.
+ */
 function problemOf(chart: HelmChart, run: ChartRun, inputs: string, pods: readonly Pod[]): Problem | undefined {
   if (run.inputs !== inputs) return waiting('waiting for the previous run of Helm');
   if (run.state === 'Succeeded') return undefined;

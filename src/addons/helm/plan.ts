@@ -1,4 +1,7 @@
-/** Decides when Helm runs for a chart. At most one Job runs at a time, and a started Job is never interrupted. Pure. */
+/**
+ * Decides when Helm runs for a chart. At most one Job runs at a time, and a change of the chart waits for a started Job
+ * to end. Pure.
+ */
 import type { JobState } from './job.ts';
 import type { ChartRun } from './types.ts';
 

@@ -80,7 +80,9 @@ export interface ChartRun {
 /** The admission policy that protects the release's revisions. */
 export interface ChartGuard {
   readonly id: string;
-  /** Revisions up to this number are older than the policy, and of unknown origin. */
+  /**
+   * Revisions up to this number are older than the policy and of unknown origin. 0 if no revision needs verification.
+   */
   readonly lastUnverified: number;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Checks the revisions that were stored before their guard (see `guard.ts`) existed, which any user with rights in the
- * namespace may have written. Helm may act on such a revision only if it lists only the release's own objects and, for
- * an uninstall, has no delete hooks.
+ * Checks the revisions that were stored before their guard (see `guard.ts`) existed, because any user who can write
+ * Secrets in the namespace may have written them. Unless an administrator has approved such a revision, Helm may act on
+ * it only if every existing object that it lists belongs to the release and, for an uninstall, it has no delete hooks.
  */
 import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { Secret } from '../../api/generated/types/core-v1.ts';
@@ -92,8 +92,8 @@ async function requireOwned(cluster: ClusterObjects, object: Manifest, release: 
 }
 
 /**
- * Parses a revision. Rejects JSON that Go would read differently, because Go ignores the case of keys and merges
- * repeated keys.
+ * Parses a revision. Rejects one that describes another release or has ownerReferences. Also rejects JSON that Go would
+ * read differently, because Go ignores the case of keys and merges repeated keys.
  */
 function read(revision: Secret, { name, namespace }: ReleaseKey): StoredRelease {
   const text = textOf(revision);

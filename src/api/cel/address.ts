@@ -1,4 +1,4 @@
-/** `ip("…")` and `cidr("…")` in expressions. */
+/** The CEL library for IP addresses and networks, as in `ip("…")` and `cidr("…")`. */
 import { traversal } from '../../lib/cel/cost/costs.ts';
 import { stringFactor, times } from '../../lib/cel/cost/range.ts';
 import {

@@ -23,7 +23,7 @@ import {
 import { typeOfCustomKind } from './custom-type.ts';
 import { typeOfDefinition } from './schema-type.ts';
 
-/** The maximum number of kinds checked per rule. */
+/** The maximum number of group, version and resource combinations that are checked per rule. */
 const maxKinds = 10;
 
 interface CheckedKind {
@@ -81,7 +81,10 @@ function typeOrDyn(expression: string, options: AdmissionVariables): celTypes.Ce
   }
 }
 
-/** Returns the kinds that the rules name explicitly, sorted. */
+/**
+ * Returns the known kinds that the rules name without wildcards, sorted, and at most `maxKinds` per rule. Subresources
+ * are skipped.
+ */
 function kindsOf(
   rules: readonly NamedRuleWithOperations[],
   registry: KindRegistry,

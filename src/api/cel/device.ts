@@ -23,7 +23,7 @@ const deviceType = structType(
   new Map(Object.entries(fields).map(([jsonName, type]) => [jsonName, { type, jsonName }])),
 );
 
-/** @throws CelCompileError */
+/** @throws CelCompileError if the expression is invalid */
 export function compileDeviceSelector(expression: string): CompiledExpression {
   return compile(expression, { ...kubernetesEnvironment({ device: deviceType }), hasBind: true });
 }

@@ -30,7 +30,7 @@ export class QuantityValue extends OpaqueValue {
   }
 }
 
-/** @throws CelEvaluationError */
+/** @throws CelEvaluationError if the text is not a quantity */
 export function readQuantity(text: string): QuantityValue {
   try {
     return new QuantityValue(parseQuantity(text));

@@ -1,4 +1,4 @@
-/** Derives the CEL types of built-in kinds from their schemas. */
+/** Derives CEL types from OpenAPI schemas, for built-in kinds and custom resources. */
 
 import { celTypes } from '../../lib/cel/index.ts';
 import { escapeName } from '../custom-resources/rules/escape.ts';

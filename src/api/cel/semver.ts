@@ -49,7 +49,7 @@ function normalize(text: string): string {
   return parts.join('.') + rest;
 }
 
-/** @throws CelEvaluationError */
+/** @throws CelEvaluationError if the text is not a semantic version */
 export function readSemver(text: string, loose = false): SemverValue {
   const version = parse(loose ? normalize(text) : text);
   if (!version) throw new CelEvaluationError(`${JSON.stringify(text)} is not a semantic version`);

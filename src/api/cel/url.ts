@@ -35,8 +35,8 @@ const unescapable = /[\s<>"{}|\\^`]|%(?![0-9a-fA-F]{2})/;
 const unprintable = /[\p{Cc} ]/u;
 
 /**
- * Splits an absolute URL or an absolute path into its parts. Returns undefined for any other text. The rules follow
- * Go's ParseRequestURI.
+ * Splits an absolute URL or an absolute path into its parts, or returns undefined if the text is not accepted. The
+ * rules approximate Go's ParseRequestURI.
  */
 export function parseUrl(text: string): Parts | undefined {
   const match = pattern.exec(text);

@@ -33,7 +33,7 @@ export interface DecodeOptions {
 /** The parts of a resource definition that decoding needs. */
 export type DecodedKind = Pick<ResourceDefinition, 'group' | 'version' | 'kind' | 'schema' | 'custom'>;
 
-/** Deeper nesting is refused: no kind needs it, and recursion must have a bound. */
+/** JSON and YAML bodies with deeper nesting are rejected, to bound recursion. */
 const maxDepth = 200;
 
 /** @throws ApiError UnsupportedMediaType or BadRequest. */
@@ -105,7 +105,8 @@ export function decodeBody(
  * Decodes a parsed value into an object of the expected kind. A missing apiVersion or kind is filled in, and a
  * different one is rejected.
  *
- * @throws ApiError BadRequest for a wrong kind, wrong types, or, in strict mode, unknown or duplicate fields.
+ * @throws ApiError BadRequest for a wrong apiVersion or kind, wrong types, or, in strict mode, unknown or duplicate
+ * fields. A custom resource with a wrong kind gives Invalid instead.
  */
 export function decodeValue(
   schemas: SchemaSet,
@@ -159,7 +160,7 @@ function textOf(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value);
 }
 
-/** Returns one message per unknown or duplicate field, such as `unknown field "spec.foo"`. */
+/** Returns one message per unknown field and per duplicate JSON key, such as `unknown field "spec.foo"`. */
 function strictProblems(parsed: ParsedBody, decoded: Decoded): string[] {
   return [
     ...decoded.unknownFields.map((path) => `unknown field ${JSON.stringify(path)}`),

@@ -37,6 +37,9 @@ export interface CustomKind {
   openApi(version: 2 | 3): Schema;
   /** Decodes parsed JSON. Unknown fields are dropped and reported. @throws DecodeError */
   decode(value: unknown): Decoded;
-  /** Prunes unknown fields and applies defaults, in place. Used when an object is read. */
+  /**
+   * Prunes unknown fields, drops nulls that the schema does not allow, and applies defaults, in place. Used when an
+   * object is read.
+   */
   normalize(object: KubernetesObject): void;
 }

@@ -7,7 +7,10 @@ import { coerceMetadata } from './schema/embedded.ts';
 import { prune } from './schema/prune.ts';
 import { isJsonObject, type StructuralSchema } from './schema/schema.ts';
 
-/** The result shares nothing with the input. @throws DecodeError */
+/**
+ * Returns the decoded object, which shares nothing with the input, and the paths of its unknown fields. @throws
+ * DecodeError
+ */
 export function decodeCustomResource(value: unknown, schema: StructuralSchema): Decoded {
   if (!isJsonObject(value)) {
     throw new DecodeError(`json: cannot unmarshal ${jsonKind(value)} into Go value of type map[string]interface {}`);

@@ -1,7 +1,7 @@
 /**
- * The JSONPath subset that CustomResourceDefinitions use: `.spec.a`, `.spec['a.b']`, `.items[0]`, `.items[*].name`,
- * `.conditions[?(@.type=="Ready")].status`, `..name`. Scale paths support only the first two forms, and selectable
- * fields only the first.
+ * The JSONPath subset that CustomResourceDefinitions use, such as `.spec.a`, `.spec['a.b']`, `.items[0]`,
+ * `.items[1:3]`, `.items[*].name`, `.conditions[?(@.type=="Ready")].status` and `..name`. Scale paths support only the
+ * first two forms, and selectable fields only the first.
  */
 
 type Step =

@@ -28,7 +28,10 @@ export function definitionNameOf({ group, version, kind: name }: GroupVersionKin
   return `${group.split('.').reverse().join('.')}.${version}.${name}`;
 }
 
-/** Adds apiVersion, kind and metadata. For `version` 2, keeps only the parts that OpenAPI v2 clients understand. */
+/**
+ * Returns the published schema of a kind, normally with apiVersion, kind and metadata added. For `version` 2, keeps
+ * only the parts that OpenAPI v2 clients understand.
+ */
 export function openApiSchema(gvk: GroupVersionKind, schema: StructuralSchema, version: 2 | 3): Schema {
   const extension = {
     'x-kubernetes-group-version-kind': [{ group: gvk.group, kind: gvk.kind, version: gvk.version }],

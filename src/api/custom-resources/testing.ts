@@ -2,7 +2,10 @@
 import type { CustomResourceDefinition, CustomResourceDefinitionVersion } from '../generated/types/apiextensions-v1.ts';
 import type { StructuralSchema } from './schema/schema.ts';
 
-/** Returns a definition of `things.example.com` with one version, which is stored and served by default. */
+/**
+ * Returns a definition of `things.example.com` with one version, which is stored and served unless `options` says
+ * otherwise.
+ */
 export function definitionOf(
   schema: StructuralSchema,
   options: Partial<CustomResourceDefinitionVersion> = {},

@@ -81,7 +81,7 @@ export function compareVersions(a: string, b: string): number {
   );
 }
 
-/** Returns the group-versions in preference order: by `groupOrder`, then with the newest stable version first. */
+/** Returns the group-versions in preference order: by `groupOrder`, and within a group by `compareVersions`. */
 export function groupVersions(resources: readonly ServedResource[]): GroupVersion[] {
   const byVersion = new Map<string, ServedResource[]>();
   for (const resource of resources) {

@@ -19,8 +19,8 @@ export function publishedHosts(slice: EndpointSlice | undefined): string[] {
 }
 
 /**
- * Returns the slice with `hosts` published. Up to `maxFormerAddresses` earlier IP addresses are kept, because the image
- * names of existing pods contain them.
+ * Returns the slice with the valid entries of `hosts` published. Up to `maxFormerAddresses` earlier IP addresses are
+ * kept, because the image names of existing pods may contain them.
  */
 export function withHosts(slice: EndpointSlice, hosts: readonly string[]): EndpointSlice {
   const current = new Set(hosts.filter((host) => hostPattern.test(host)));

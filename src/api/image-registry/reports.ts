@@ -4,11 +4,14 @@ export const maintenancePath = '/v2/_trimast/';
 
 /** The response of `GET check`. */
 export interface RegistryReport {
-  /** Nodes whose disks could not be read. */
+  /** Nodes whose disks were not read, because they failed to respond or are not Ready. */
   readonly unreadNodes: readonly { readonly node: string; readonly reason: string }[];
   /** Images that the registry has a record of, but whose data is incomplete. */
   readonly incompleteImages: readonly ReportedImage[];
-  /** Images that are stored on the nodes' disks, but that the registry has no record of. */
+  /**
+   * Images that `adopt` can restore: those that exist only on the nodes' disks, and those whose layers have lost their
+   * records.
+   */
   readonly adoptableImages: readonly ReportedImage[];
   readonly unrecordedLayers: readonly UnrecordedLayer[];
 }
@@ -18,7 +21,10 @@ export interface ReportedImage {
   readonly image: string;
   readonly tags: readonly string[];
   readonly pushedAt: string;
-  /** Layers found on none of the disks that were read. `nodes` lists where the record expects them. */
+  /**
+   * Layers that are on none of the disks that were read or, for an incomplete image, that lack a record and cannot be
+   * adopted. `nodes` lists where a layer's record expects it.
+   */
   readonly missingLayers: readonly { readonly digest: string; readonly nodes: readonly string[] }[];
 }
 

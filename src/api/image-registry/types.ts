@@ -31,7 +31,7 @@ export const registryAnnotations = {
   used: `${registryGroup}/used`,
 } as const;
 
-/** A Namespace annotation that limits the total size of its images, such as `10Gi`. */
+/** A Namespace annotation that limits the total size of the namespace's blobs (layers and configs), such as `10Gi`. */
 export const quotaAnnotation = `${registryGroup}/quota`;
 
 export const registryName = 'cluster';
@@ -49,7 +49,7 @@ interface RegistryObject {
 
 export interface ImageRegistry extends RegistryObject {
   spec?: {
-    /** The number of nodes that store each layer. */
+    /** The desired number of nodes that store each layer. */
     copies?: number;
     /** Upstream registries whose images are cached. */
     caches?: RegistryCache[];

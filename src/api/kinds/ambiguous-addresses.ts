@@ -1,6 +1,6 @@
 /**
- * Refuses addresses that programs read in different ways (KEP-4858): IPv4 in IPv6 form, and CIDRs with host bits. A
- * value that the stored object already holds stays allowed, wherever it moves within the object.
+ * Rejects addresses that programs read in different ways (KEP-4858): IPv4 in IPv6 form, and CIDRs with host bits. The
+ * `ambiguousIn…` checks allow a value that the stored object already holds in one of the checked fields.
  */
 import type { FieldError } from '../definition.ts';
 import type { Endpoints, Node, Service } from '../generated/types/core-v1.ts';

@@ -60,7 +60,10 @@ export function requiredName(
   return value ? matches(field, value, rule) : [fieldRequired(field)];
 }
 
-/** Returns one error per duplicate key, ignoring absent keys. `field(index)` returns the path of an element's key. */
+/**
+ * Returns an error for each element whose key repeats an earlier one. Absent and empty keys are ignored. `field(index)`
+ * returns the path of an element's key.
+ */
 export function unique<T>(
   items: readonly T[] | undefined,
   key: (item: T) => string | undefined,

@@ -20,7 +20,7 @@ export interface KindOptions {
   readonly subresources?: readonly SubresourceDefinition[];
   /** The columns between Name and Age. Defaults to none. */
   readonly columns?: readonly Column[];
-  /** The complete column list, for kinds whose columns do not start with the standard Name column and end with Age. */
+  /** The complete column list. If set, it replaces `columns` and the standard Name and Age columns. */
   readonly allColumns?: readonly Column[];
   readonly unshown?: ResourceDefinition['unshown'];
   readonly rowOrder?: ResourceDefinition['rowOrder'];

@@ -4,7 +4,10 @@ import { compileAdmission, ExpressionError } from '../cel/admission.ts';
 import type { FieldError } from '../definition.ts';
 import { fieldInvalid } from '../meta/field-error.ts';
 
-/** An empty expression passes, because the caller reports it as a missing field. */
+/**
+ * Returns an error if the expression does not compile. An empty expression passes, so callers that require one must
+ * check that themselves.
+ */
 export function validateExpression(
   field: string,
   expression: string | undefined,

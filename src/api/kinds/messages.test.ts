@@ -1,4 +1,4 @@
-/** Validation results whose exact text matters. */
+/** Tests of validation edge cases and error messages, across several kinds. */
 import { expect, test } from 'vitest';
 import type { FieldError, Strategy } from '../definition.ts';
 import { signerNameProblems } from './certificate-signing-request/signer-name.ts';

@@ -1,6 +1,6 @@
 /**
- * Sets absent or empty fields to null, in place. Kubernetes serializes list and pointer fields without `omitempty` as
- * null, and some clients rely on these fields being present.
+ * Sets the given fields to null, in place, if they are absent or empty lists. Kubernetes serializes an unset list or
+ * pointer field as null if it lacks `omitempty`, and some clients rely on these fields being present.
  */
 export function sayNull<T extends object>(object: T | undefined, ...fields: readonly (keyof T)[]): void {
   if (!object) return;

@@ -98,7 +98,10 @@ export function moveOptionalGeneration(
   if (object.metadata?.generation === 0) delete object.metadata.generation;
 }
 
-/** The strategy for kinds without a generation whose status changes only through the status subresource. */
+/**
+ * A minimal strategy for a kind whose status changes only through the status subresource. It does not track the
+ * generation.
+ */
 export const statusApart: Strategy = {
   prepareForCreate(object) {
     delete object.status;

@@ -1,6 +1,6 @@
 /**
- * Table-driven tests for the kinds without their own test file. Each row has a valid object, its defaults, invalid
- * variants and immutable fields. Causes are `field reason`, as in a Status.
+ * Table-driven tests of defaults, validation and immutable fields, for the kinds in `testing/rows.ts`. Expected errors
+ * are written as `field reason`, after the causes of a Status.
  */
 import { describe, expect, test } from 'vitest';
 import type { KubernetesObject } from '../types.ts';

@@ -1,4 +1,7 @@
-/** Secret references in the output settings of a LogPipeline: `{secretKeyRef: {name, key}}` may replace any string. */
+/**
+ * Secret references in the output settings of a LogPipeline: `{secretKeyRef: {name, key}}` may replace any string
+ * except the output's `type`.
+ */
 import type { LogPipelineOutput, LogPipelineSpec, SecretText } from './types.ts';
 
 /** Names of the Secrets that a pipeline needs, each once. */

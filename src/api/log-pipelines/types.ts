@@ -21,7 +21,10 @@ export const logsAreOff = 'off';
 export const logFormats = ['text', 'json', 'logfmt', 'regex', 'java', 'python', 'go', 'nodejs'] as const;
 export type LogFormat = (typeof logFormats)[number];
 
-/** The sources that a pipeline can send. Outside the system namespace, only `pods` and `events` are allowed. */
+/**
+ * The sources that a pipeline can send. Outside the system namespace, the log agent runs only pipelines whose sources
+ * are in `ownLogSources`.
+ */
 export const logSources = ['pods', 'node', 'audit', 'events', 'received'] as const;
 export type LogSourceName = (typeof logSources)[number];
 export const ownLogSources: readonly LogSourceName[] = ['pods', 'events'];
@@ -75,7 +78,7 @@ export interface LogPipelineSpec {
 
 export interface LogPipelineOutput {
   readonly type: string;
-  /** Any string may be replaced by a {@link SecretText}. */
+  /** A string in these settings may be replaced by a {@link SecretText}. */
   readonly [setting: string]: unknown;
 }
 

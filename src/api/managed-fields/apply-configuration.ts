@@ -1,7 +1,8 @@
 /**
- * Server-side apply. The applier owns exactly the fields in its configuration. Fields that it applied earlier and omits
- * now are removed, unless another manager owns them. Changing another manager's field is a conflict, unless `force`
- * transfers the ownership.
+ * Server-side apply. The applier owns the fields in its configuration, except untracked ones such as `metadata.name`.
+ * Fields that it applied last time and omits this time are removed, unless another manager owns them. Changing another
+ * manager's field is a conflict, unless `force` transfers the ownership or kubectl is taking over from its own
+ * client-side apply.
  */
 import type { KubernetesObject } from '../types.ts';
 import { type Conflict, conflictError } from './conflicts.ts';

@@ -1,6 +1,6 @@
 /**
- * Compares two states of an object and returns the changed, added and removed paths. It runs on every write, so it
- * builds the sets in a single pass.
+ * Compares two states of an object and returns two sets of paths: those modified or added, and those removed. It is on
+ * the write path, so it builds both sets in a single pass.
  */
 import { emptyFields, type FieldSet, type MutableFieldSet, nodeOf } from './field-set.ts';
 import { type FieldType, fieldTypeOf, type ListType, type MapType, typeOfValue } from './field-type.ts';

@@ -115,7 +115,10 @@ class Compiler {
   readonly #schemas: SchemaSet;
   readonly #definitions = new Map<string, FieldType>();
 
-  /** Whether objects are stored as sent, so that no field has an implicit zero value. */
+  /**
+   * True for structural schemas, such as those of custom resources. Their objects do not pass through Go structs, so no
+   * field has an implicit zero value.
+   */
   readonly #structural: boolean;
 
   constructor(schemas: SchemaSet, structural: boolean) {

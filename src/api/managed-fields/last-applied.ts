@@ -13,7 +13,7 @@ import { isMap } from './values.ts';
 
 export const lastAppliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
 
-/** The annotation is honored only for this field manager. */
+/** kubectl's field manager for server-side apply. The last-applied annotation is honored only for this manager. */
 export const kubectlManager = 'kubectl';
 
 /**

@@ -15,7 +15,7 @@ export interface Manager {
   readonly fields: FieldSet;
 }
 
-/** The maximum number of Update entries. Beyond it, the oldest are merged. */
+/** The number of Update entries above which the oldest ones of the same API version are merged. */
 export const maxUpdateManagers = 10;
 const oldUpdatesName = 'ancient-changes';
 
@@ -98,7 +98,10 @@ export function isReset(entries: readonly ManagedFieldsEntry[] | undefined): boo
   );
 }
 
-/** Merges the oldest Update entries of each version, to stay within `maxUpdateManagers`. */
+/**
+ * Merges the oldest Update entries of the same API version while there are more than `maxUpdateManagers`. Entries of
+ * different versions are never merged, so the result can exceed that number.
+ */
 export function capUpdateManagers(managers: readonly Manager[]): readonly Manager[] {
   let count = managers.filter(({ operation }) => operation === 'Update').length;
   if (count <= maxUpdateManagers) return managers;

@@ -1,14 +1,14 @@
 /**
  * Merges a configuration into an object without tracking ownership, as mutating admission policies do. No field gets an
- * owner or is pruned. Atomic values are rejected, because replacing one would unintentionally drop the rest of its
- * content.
+ * owner or is pruned. Atomic lists, maps and structs in declared fields are rejected, because replacing one would
+ * unintentionally drop the rest of its content.
  */
 import { type FieldType, typeOfValue } from './field-type.ts';
 import { mergeApplied } from './merge.ts';
 import { listErrors, validateApplied } from './validate.ts';
 import { isMap, type JsonMap } from './values.ts';
 
-/** The configuration does not match the object's type, or contains atomic values. */
+/** Thrown if the configuration does not match the object's type, or sets an atomic list, map or struct. */
 export class MergeError extends Error {}
 
 /**

@@ -33,8 +33,9 @@ function mergeMaps(type: MapType, live: unknown, applied: unknown): unknown {
 }
 
 /**
- * Merges the items of both lists. Applied items keep their order in `applied`. An item that is only in `live` stays
- * after the shared item that preceded it, and comes before newly added items.
+ * Merges the items of both lists. Applied items keep their order in `applied`, and the items that are only in `live`
+ * keep theirs. Unless `applied` reorders the shared items, an item that is only in `live` stays after the shared item
+ * that preceded it.
  */
 function mergeLists(type: ListType, live: readonly unknown[], applied: readonly unknown[]): unknown[] {
   const left = keyed(type, live);

@@ -8,8 +8,8 @@ import { emptyFields, self } from './field-set.ts';
 import type { ListType } from './field-type.ts';
 
 /**
- * Returns the path element that identifies a list item, or undefined if the item has none of the list's keys or has the
- * wrong type.
+ * Returns the path element that identifies a list item. Returns undefined if the item has the wrong type, or if none of
+ * the list's keys has a value or a default.
  */
 export function itemElement(type: ListType, item: unknown): string | undefined {
   if (type.mode === 'set') {
@@ -47,11 +47,12 @@ export function formatPath(path: readonly string[]): string {
   return path.map(formatElement).join('');
 }
 
-/** The maximum depth of a set from a client. */
+/** The maximum nesting depth of a field set that a client sends. */
 const maxDepth = 200;
 
 /**
- * Canonicalizes a set from a client, dropping elements of unknown kinds. Returns undefined if it is not a valid set.
+ * Canonicalizes a field set that a client sent, dropping path elements of unknown kinds. Returns undefined if it is
+ * malformed or nested too deeply.
  */
 export function canonicalSet(value: unknown, depth = 0): FieldSet | undefined {
   if (value === null || typeof value !== 'object' || Array.isArray(value) || depth > maxDepth) return undefined;

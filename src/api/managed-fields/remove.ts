@@ -6,8 +6,8 @@ import { itemElement } from './path-element.ts';
 import { isMap } from './values.ts';
 
 /**
- * Returns `value` without the paths in `set`. A map or list that ends up empty becomes null. `value` is not mutated,
- * but the result shares parts with it.
+ * Returns `value` without the paths in `set`. A map or list becomes null if it ends up empty, or if it is atomic and
+ * `set` reaches into it. `value` is not mutated, but the result shares parts with it.
  */
 export function removeFields(type: FieldType, value: unknown, set: FieldSet): unknown {
   const actual = typeOfValue(type, value);

@@ -1,4 +1,7 @@
-/** Computes the fields that applying a configuration claims: leaves, items of merged lists, and undeclared keys. */
+/**
+ * Computes the fields that an applied configuration claims: leaves (including null values and empty maps), items of
+ * merged lists, and map keys that the schema does not name.
+ */
 import { emptyFields, type FieldSet, isEmptySet, isMember, type MutableFieldSet, nodeOf, self } from './field-set.ts';
 import { type FieldType, fieldTypeOf, typeOfValue } from './field-type.ts';
 import { itemElement } from './path-element.ts';

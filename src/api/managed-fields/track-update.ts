@@ -48,8 +48,8 @@ export function withoutUnowned(fields: FieldSet): FieldSet {
 export const unknownManager = 'unknown';
 
 /**
- * Returns the managed fields of a new object. Pass the object after defaulting, but before admission and other server
- * changes.
+ * Returns the managed fields of a new object. Pass the object after defaulting but before admission, so that the writer
+ * does not own the fields that admission adds.
  */
 export function managedFieldsOfNew(versions: Versions, object: KubernetesObject, writer: Writer) {
   const view = versions.current(object);
@@ -93,7 +93,7 @@ function afterChange(comparisons: Comparisons, managers: readonly Manager[]): Ma
   const result: Manager[] = [];
   for (const manager of managers) {
     const comparison = comparisons.of(manager.apiVersion);
-    // Drop managers of a version that is no longer served.
+    // Drop a manager if the object cannot be converted to its API version.
     if (!comparison) continue;
     const fields = difference(
       difference(reconcileSet(comparison.type, manager.fields), comparison.changed),
@@ -119,7 +119,7 @@ export class Comparisons {
     this.#ignored = ignored;
   }
 
-  /** Returns the change as seen in `apiVersion`, or undefined if that version is not served. */
+  /** Returns the change as seen in `apiVersion`, or undefined if the object cannot be converted to that version. */
   of(apiVersion: string) {
     if (this.#known.has(apiVersion)) return this.#known.get(apiVersion);
     const before = this.#versions.convert(this.#before, apiVersion);

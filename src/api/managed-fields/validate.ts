@@ -6,10 +6,10 @@ import { type FieldType, fieldTypeOf, type ListType, type MapType, typeOfValue }
 import { formatElement, itemElement } from './path-element.ts';
 import { isMap } from './values.ts';
 
-/** Validation stops after this many errors. */
+/** Once this many errors have been found, validation does not descend into further values. */
 const maxErrors = 100;
 
-/** Returns the errors, each prefixed with its path. */
+/** Returns the error messages. An error below the root is prefixed with its path. */
 export function validateApplied(type: FieldType, value: unknown): string[] {
   const errors: string[] = [];
   visit(type, value, '', errors);

@@ -10,7 +10,10 @@ export interface VersionedObject {
 export interface Versions {
   /** Converts a stored object to the request's version. */
   current(stored: KubernetesObject): VersionedObject;
-  /** Converts a stored object to `apiVersion`. Returns undefined if that version is not served. */
+  /**
+   * Converts a stored object to `apiVersion`. Returns undefined unless that is a served version or the storage version
+   * of the resource.
+   */
   convert(stored: KubernetesObject, apiVersion: string): VersionedObject | undefined;
   /** Converts an object in `apiVersion` back to its stored form. */
   toStored(object: KubernetesObject, apiVersion: string): KubernetesObject;

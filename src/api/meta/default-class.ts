@@ -1,4 +1,4 @@
-/** Selects the default class, such as the default StorageClass, for an object that names no class. */
+/** Selects the default among classes such as StorageClasses, by their annotations. */
 import type { TypedObject } from '../types.ts';
 
 const storageAnnotations = [

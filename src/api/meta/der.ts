@@ -1,6 +1,6 @@
 /**
- * Splits DER (ITU-T X.690) into elements. This parser exists because validation must be synchronous and node:crypto
- * cannot read PKCS #10.
+ * Splits DER (ITU-T X.690) into elements, so that validation can read parts of certificates and PKCS #10 requests.
+ * Validation must be synchronous, and node:crypto cannot read PKCS #10.
  */
 
 export const derTags = { bitString: 0x03, objectIdentifier: 0x06, sequence: 0x30 } as const;

@@ -20,7 +20,7 @@ export interface DeviceClaimUse {
   readonly localName: string;
   /** The name of the ResourceClaim; undefined if it has not been created yet. */
   readonly name: string | undefined;
-  /** The template from which the pod's own claim is created. */
+  /** The template from which the pod's own claim is created; undefined if the pod names an existing claim. */
   readonly template: string | undefined;
 }
 

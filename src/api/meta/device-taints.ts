@@ -1,4 +1,4 @@
-/** Device taints and tolerations, shared by the scheduler and the device taint eviction controller. */
+/** Device identifiers, device taints and tolerations, and the selection of devices by DeviceTaintRules. */
 import type { DeviceTaint, DeviceTaintRule, DeviceToleration } from '../generated/types/resource-v1.ts';
 
 /** The DeviceTaintRule resource. API servers before Kubernetes 1.37 do not serve it in v1. */
@@ -34,7 +34,7 @@ export function ruleSelects({ spec: { deviceSelector } }: DeviceTaintRule, name:
   return driver === name.driver && pool === name.pool && device === name.device;
 }
 
-/** DeviceTaintRules indexed by pool. Health monitors write one rule per device, so there may be thousands. */
+/** DeviceTaintRules indexed by pool. A health monitor may write one rule per device, so there can be thousands. */
 export class TaintRules {
   readonly #byPool: ReadonlyMap<string | undefined, readonly DeviceTaintRule[]>;
 

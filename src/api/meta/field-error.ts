@@ -33,7 +33,7 @@ export function fieldNotFound(field: string, value: unknown): FieldError {
   return make('FieldValueNotFound', field, `Not found: ${shown(value)}`);
 }
 
-/** Like `fieldInvalid`, but omits the value. Used for whole objects and secrets. */
+/** Like `fieldInvalid`, but omits the value, for example because it is large or sensitive. */
 export function fieldWrong(field: string, detail: string): FieldError {
   return make('FieldValueInvalid', field, `Invalid value: ${detail}`);
 }

@@ -9,8 +9,8 @@ export function parsePercent(text: string): number | undefined {
 }
 
 /**
- * Returns a count, or a percentage of `total` rounded up (maxSurge) or down (maxUnavailable). Returns undefined for a
- * string that is not a percentage.
+ * Returns a number unchanged, and resolves a percentage against `total`, rounding as `roundUp` says. Returns undefined
+ * for a string that is not a percentage.
  */
 export function scaledValue(value: string | number, total: number, roundUp: boolean): number | undefined {
   if (typeof value === 'number') return value;

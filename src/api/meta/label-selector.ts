@@ -169,7 +169,7 @@ function unparsable(text: string, why: string): ApiError {
   return new ApiError('BadRequest', `unable to parse requirement in label selector ${JSON.stringify(text)}: ${why}`);
 }
 
-/** Formats requirements as a string that parses back to the same requirements. */
+/** Formats requirements in the string form that `parseLabelSelector` reads. */
 export function formatLabelSelector(requirements: LabelRequirements): string {
   return requirements
     .map(({ key, operator, values }) => {

@@ -1,6 +1,6 @@
 /**
- * Name rules. Each function returns undefined for a valid name, or else an error message. The messages match
- * Kubernetes, because clients and their tests compare them.
+ * Name rules. Each validator returns undefined for a valid name, or else an error message. The messages follow the
+ * wording of Kubernetes, because clients and their tests may compare them.
  */
 
 const label = '[a-z0-9]([-a-z0-9]*[a-z0-9])?';

@@ -1,4 +1,7 @@
-/** Validation of `metadata`, the same for every kind. */
+/**
+ * Validates `metadata`. Most rules are the same for every kind; those for names, namespaces and finalizers depend on
+ * the resource.
+ */
 import type { FieldError, ResourceDefinition } from '../definition.ts';
 import type { KubernetesObject, ObjectMeta } from '../types.ts';
 import { fieldForbidden, fieldInvalid, fieldRequired, fieldTooLong } from './field-error.ts';
@@ -117,7 +120,10 @@ function takesAnyFinalizer({ custom, group }: ResourceDefinition): boolean {
   return custom !== undefined || group === 'apiextensions.k8s.io' || group === 'apiregistration.k8s.io';
 }
 
-/** Warns about unqualified finalizers newly added to a custom resource. */
+/**
+ * Returns a warning for each unqualified finalizer newly added to a custom resource, except `orphan` and
+ * `foregroundDeletion`.
+ */
 export function finalizerWarnings(object: KubernetesObject, old: KubernetesObject | undefined): string[] {
   const before = old?.metadata?.finalizers ?? [];
   const added = new Set(object.metadata?.finalizers).difference(new Set(before));

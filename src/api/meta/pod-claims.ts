@@ -1,4 +1,4 @@
-/** The PersistentVolumeClaims of a pod. */
+/** Finds the names of the PersistentVolumeClaims that a pod uses. */
 import type { Pod, Volume } from '../generated/types/core-v1.ts';
 
 /**

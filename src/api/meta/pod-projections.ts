@@ -1,6 +1,6 @@
 /**
- * The `clusterTrustBundle` and `podCertificate` sources of projected volumes, and the two kinds of item in which a
- * master sends their content to a node as part of the node's assignments. Both kinds of item are in the pod's
+ * Helpers for the `clusterTrustBundle` and `podCertificate` sources of projected volumes. A master sends their content
+ * to a node as `trustanchors` and `podcertificates` items in the node's assignments. These items are in the pod's
  * namespace.
  */
 
@@ -21,7 +21,7 @@ export type TrustQuery = Pick<ClusterTrustBundleProjection, 'name' | 'signerName
 export interface TrustAnchors {
   /** The number of matching ClusterTrustBundles. */
   readonly bundles: number;
-  /** The certificates of the matching bundles, without duplicates. */
+  /** The certificates of the matching bundles, without duplicates. Empty if `problem` is set. */
   readonly pem: string;
   /** The reason why the certificates could not be sent. Absent if they were sent. */
   readonly problem?: string;

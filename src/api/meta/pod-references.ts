@@ -116,8 +116,8 @@ export function referencedNamesOf({ spec }: Pick<Pod, 'spec'>): ReferencedNames 
 }
 
 /**
- * Returns the first API resource that the pod references, worded for the error about mirror pods. Returns undefined if
- * it references none.
+ * Returns one API resource that the pod references, worded for the error about mirror pods. Returns undefined if it
+ * references none that is forbidden to a mirror pod.
  */
 export function apiReferenceOf({ spec }: Pick<Pod, 'spec'>): string | undefined {
   if (!spec) return undefined;

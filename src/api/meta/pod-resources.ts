@@ -1,7 +1,8 @@
 /**
  * Resource amounts as plain numbers, so that the scheduler and agents compare them without parsing: cpu in millicores,
- * everything else in its base unit (bytes or count). A pod's request follows KEP-753: the larger of (a) all containers
- * and sidecars together and (b) each init container together with the sidecars started before it.
+ * everything else in its base unit (bytes or count). The total of a pod's containers follows KEP-753: the larger of (a)
+ * all regular containers and sidecars together and (b) each init container together with the sidecars started before
+ * it.
  */
 import type { PodSpec } from '../generated/types/core-v1.ts';
 import { milliValue, parseQuantity, unitValue } from './quantity.ts';
@@ -29,7 +30,7 @@ export function podLimits(spec: PodSpec): Resources {
   return podTotal(spec, 'limits');
 }
 
-/** The resources that a pod's cgroup enforces, and the only ones that Kubernetes allows in `spec.resources`. */
+/** Whether Kubernetes allows the resource in a pod's `spec.resources`. */
 export function isPodLevelResource(name: string): boolean {
   return name === 'cpu' || name === 'memory' || name.startsWith('hugepages-');
 }

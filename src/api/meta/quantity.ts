@@ -37,7 +37,7 @@ const known = new Map<string, Quantity>();
 const maxKnown = 1_024;
 const maxKnownLength = 16;
 
-/** @throws QuantityError worded as in Kubernetes */
+/** @throws QuantityError if the text is malformed or too long, or its exponent is out of range */
 export function parseQuantity(text: string): Quantity {
   const before = known.get(text);
   if (before) return before;

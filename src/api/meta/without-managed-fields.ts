@@ -1,6 +1,9 @@
 import type { TypedObject } from '../types.ts';
 
-/** Strips managedFields before an object is cached. They are often the larger part of a small object. */
+/**
+ * Returns the object without managedFields, for example to save memory in a cache. They are often the larger part of a
+ * small object.
+ */
 export function withoutManagedFields<T extends TypedObject>(object: T): T {
   if (object.metadata?.managedFields === undefined) return object;
   const { managedFields: _, ...metadata } = object.metadata;

@@ -11,7 +11,9 @@ export function schemaRef(definition: string): { readonly $ref: string } {
   return { $ref: `${refPrefix}${definition}` };
 }
 
-/** Returns the named definitions and all that they reference, sorted by name and with descriptions. */
+/**
+ * Returns the named definitions and all that they reference, sorted by name, with any descriptions that are available.
+ */
 export function components(schemas: SchemaSet, roots: Iterable<string>): Record<string, object> {
   const found = new Map<string, object>();
   const open = [...roots];

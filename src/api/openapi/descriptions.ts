@@ -18,7 +18,8 @@ export interface PackedDescription {
 
 /** The text of `descriptions.json`. */
 export function packDescriptions(): string {
-  // Read as bytes, so that a package keeps it as a file instead of inlining it into every master's memory.
+  // The file is read as bytes, so that packaging does not inline it into the code, where it would stay in every
+  // master's memory.
   return readFileSync(new URL('../generated/descriptions.json', import.meta.url)).toString();
 }
 
@@ -38,7 +39,7 @@ function readPacked(): Readonly<Record<string, PackedDescription>> {
   }
 }
 
-/** `name` is a definition name, such as `io.k8s.api.core.v1.PodSpec`. */
+/** Returns the description of a definition such as `io.k8s.api.core.v1.PodSpec`, or undefined if none is available. */
 export function descriptionOf(name: string): Description | undefined {
   if (!packed) {
     packed = readPacked();

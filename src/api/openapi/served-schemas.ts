@@ -1,4 +1,7 @@
-/** OpenAPI v2 lists every definition, so the definitions of disabled versions must be filtered out. */
+/**
+ * Filters out the schema definitions of disabled alpha and beta API versions, because the OpenAPI v2 document lists
+ * every definition that it is given.
+ */
 import type { ResourceDefinition } from '../definition.ts';
 import { SchemaSet } from '../schema/schema.ts';
 

@@ -1,4 +1,4 @@
-/** Applies a PATCH body of any supported type to an object and decodes the result. */
+/** Applies a JSON, merge or strategic merge patch to an object and decodes the result. */
 import { type DecodedKind, type DecodeOptions, decodeValue, type ParsedBody } from '../codec/body.ts';
 import { fieldInvalid, invalid } from '../meta/field-error.ts';
 import type { SchemaSet } from '../schema/schema.ts';
@@ -15,8 +15,8 @@ import { applyStrategicMergePatch } from './strategic-merge-patch.ts';
 export type PatchKind = 'json' | 'merge' | 'strategic';
 
 /**
- * Maps each media type to its patch kind. Server-side apply (`apply`) is handled elsewhere, because it depends on field
- * ownership.
+ * Maps each supported media type to its patch kind. Server-side apply (`apply`) is handled elsewhere, because it
+ * depends on field ownership.
  */
 const mediaTypes: Readonly<Record<string, PatchKind | 'apply'>> = {
   'application/json-patch+json': 'json',
@@ -44,7 +44,8 @@ const maxShownLength = 4096;
  * Returns a patched copy of `object`, decoded by the kind's schema. `options` determine whether unknown fields are
  * dropped, reported or rejected.
  *
- * @throws ApiError BadRequest, or Invalid with the field `patch` if the result does not decode as this kind.
+ * @throws ApiError if the patch is malformed, exceeds a limit or does not apply, or if the result does not decode as
+ * this kind.
  */
 export function patchObject(
   schemas: SchemaSet,

@@ -23,10 +23,10 @@ export interface JsonPatchOperation {
 
 /**
  * Returns a copy of `target` with all operations applied, or throws. As in Kubernetes, a negative index counts from the
- * end, and a missing value tests equal to null.
+ * end, and a missing object member tests equal to null.
  *
- * @throws ApiError BadRequest for a malformed patch, Invalid if it does not apply, RequestEntityTooLarge beyond the
- * limits.
+ * @throws ApiError Invalid if an operation is unknown or does not apply, BadRequest if the patch is otherwise
+ * malformed, RequestEntityTooLarge beyond the limits.
  */
 export function applyJsonPatch(target: unknown, patch: unknown): unknown {
   const checked = checkOperations(patch);
@@ -53,11 +53,14 @@ export function applyJsonPatch(target: unknown, patch: unknown): unknown {
   return result;
 }
 
-/** An operation does not apply to the document. */
+/** Thrown when an operation does not apply to the document. */
 class Misfit extends Error {}
 class OtherValue extends Misfit {}
 
-/** A `test` operation failed. Callers may expect this, because `test` serves as a precondition. */
+/**
+ * Thrown when a `test` operation finds a different value. Callers may expect this, because `test` serves as a
+ * precondition.
+ */
 export class FailedTest extends ApiError {}
 
 type Container = unknown[] | Record<string, unknown>;
@@ -116,7 +119,10 @@ function isContainer(value: unknown): value is Container {
   return typeof value === 'object' && value !== null;
 }
 
-/** Returns the value at the position, or undefined. */
+/**
+ * Returns the value at the position, or undefined for a missing object member. Throws `Misfit` for an invalid array
+ * index.
+ */
 function peek({ container, key }: Place): unknown {
   if (Array.isArray(container)) return container[indexOf(container, key, container.length - 1)];
   return Object.hasOwn(container, key) ? container[key] : undefined;

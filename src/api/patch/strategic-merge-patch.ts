@@ -2,7 +2,7 @@
  * Kubernetes strategic merge patch. It works like a merge patch, but lists that the schema marks `merge` are merged by
  * key (objects) or as sets (scalars). It supports these directives:
  *
- *   $patch: replace | delete | merge          on an object, or on an element of a merged list
+ *   $patch: replace | delete                  on an object, or on an element of a list merged by key
  *   $retainKeys: [a, b]                       keeps only these members of the object
  *   $deleteFromPrimitiveList/NAME: [x]        removes scalars from list NAME
  *   $setElementOrder/NAME: [{name: a}, …]     order of list NAME after the merge

@@ -45,7 +45,10 @@ function identityBy(key: string | undefined): (element: unknown) => unknown {
   return (element) => (key !== undefined && isRecord(element) ? element[key] : element);
 }
 
-/** Maps each identity to its first index. Duplicates occur because ports may share a merge key. */
+/**
+ * Maps each identity to its first index. Duplicates occur, for example, when a TCP port and a UDP port have the same
+ * number.
+ */
 function ranks(identities: readonly unknown[]): Map<unknown, number> {
   const result = new Map<unknown, number>();
   for (const [index, identity] of identities.entries()) if (!result.has(identity)) result.set(identity, index);

@@ -10,7 +10,7 @@ const hardened: NonNullable<Container['securityContext']> = {
   seccompProfile: { type: 'RuntimeDefault' },
 };
 
-/** Returns a compliant pod with the given overrides. */
+/** Returns a pod spec that meets the restricted level unless the given overrides break it. */
 function podWith(
   spec: Partial<PodSpec>,
   context: Partial<typeof hardened> = {},

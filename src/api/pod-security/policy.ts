@@ -40,7 +40,7 @@ export function formatLevel({ level, version }: LevelVersion): string {
 
 /**
  * Parses the labels and reports invalid ones as errors. An invalid level counts as `restricted` for enforce, and as
- * `privileged` for audit and warn.
+ * `privileged` for audit and warn. An invalid version counts as `latest`.
  */
 export function policyOf(labels: Readonly<Record<string, string>> | undefined): {
   readonly policy: PodSecurityPolicy;

@@ -23,7 +23,12 @@ export function quotaMatches(quota: ResourceQuota, evaluator: Evaluator, object:
   return names.some(evaluator.counts) && scopesOf(quota).every((selector) => evaluator.inScope(selector, object));
 }
 
-/** Returns the quotas whose usage changes. @throws QuotaRefusal */
+/**
+ * Returns the quotas whose usage the write increases, each with its new usage.
+ *
+ * @throws QuotaRefusal if the write would exceed a quota (a status write may), if its usage is negative, or if a
+ * matching quota cannot measure it
+ */
 export function planCharge(
   quotas: readonly ResourceQuota[],
   evaluator: Evaluator,
@@ -63,7 +68,10 @@ function checkMeasurable(quota: ResourceQuota, evaluator: Evaluator, object: Kub
   throw new QuotaRefusal(`status unknown for quota: ${name}, resources: ${counted.sort().join(',')}`);
 }
 
-/** Returns the new usage, or undefined if the write adds nothing that the quota limits. */
+/**
+ * Returns the new usage, or undefined if the write adds nothing that the quota limits. Throws if a limit would be
+ * exceeded, unless `mayExceed` is set.
+ */
 function chargeOne(
   quota: ResourceQuota,
   added: Amounts,

@@ -40,8 +40,8 @@ export function classOf({ metadata, spec }: PersistentVolumeClaim): string | und
 }
 
 /**
- * Returns the larger of the requested and allocated sizes, in whole bytes. The allocation is larger if the request was
- * lowered after a failed expansion.
+ * Returns the larger of the requested and allocated sizes, in whole bytes, or undefined if no size is requested. The
+ * allocation can be larger, for example if the request was lowered after a failed expansion.
  */
 function sizeOf({ spec, status }: PersistentVolumeClaim): Quantity | undefined {
   const asked = spec?.resources?.requests?.storage;

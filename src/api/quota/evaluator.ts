@@ -23,7 +23,7 @@ export interface QuotaContext {
 }
 
 export interface Evaluator {
-  /** Whether the write can change the usage. */
+  /** Whether the write must be checked against quotas and charged to them. */
   handles(write: QuotaWrite): boolean;
   /** Whether objects of this kind consume the named quota resource. */
   counts(resource: string): boolean;

@@ -10,7 +10,7 @@ import { type Amounts, add, larger, parseAmounts } from './amounts.ts';
 
 export function podAmounts({ spec, status }: Pod, list: 'requests' | 'limits'): Amounts {
   if (!spec) return {};
-  // During a resize, the larger of the actual and the desired amount counts.
+  // During a resize, the larger of a regular container's actual and desired amounts counts.
   const given = new Map((status?.containerStatuses ?? []).map(({ name, resources }) => [name, resources?.[list]]));
   let running: Amounts = {};
   let largestInit: Amounts = {};

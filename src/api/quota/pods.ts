@@ -16,7 +16,10 @@ const names = new Set(
     ' ',
   ),
 );
-/** A quota on one of these resources requires every container to specify it, unless the pod has pod-level resources. */
+/**
+ * A quota on one of these resources requires every regular and init container to specify it, unless the pod has
+ * pod-level resources.
+ */
 const demanded = ['cpu', 'limits.cpu', 'limits.memory', 'memory', 'requests.cpu', 'requests.memory'];
 const hugePages = 'hugepages-';
 

@@ -1,15 +1,15 @@
 /**
- * Decodes parsed JSON into a well-typed object according to a schema, with the same results as Go's decoding into
- * structs.
+ * Decodes parsed JSON into a well-typed object according to a schema, imitating Go's decoding into structs.
  *
- * - A value of the wrong type is an error that names the struct, path and type, as in Go.
+ * - A value of the wrong type is an error, which usually names the struct, path and type, as in Go.
  * - Unknown fields are dropped and reported (`unknown field "spec.foo"`).
  * - A null field counts as absent. In a list or map, null becomes the zero value.
- * - Empty values that Kubernetes omits when it serializes are dropped (`hostNetwork: false`, `labels: {}`).
+ * - Empty values that Kubernetes omits when it serializes are dropped (`hostNetwork: false`, `labels: {}`), except an
+ *   empty `metadata.managedFields`.
  * - An absent field gets its schema's scalar default, unless that is the zero value (a port's protocol becomes TCP).
  * - Quantities and timestamps are converted to canonical form, and base64 is validated.
  *
- * The result shares nothing with the input except free-form parts (RawExtension, JSON, managed fields).
+ * The result shares nothing with the input except free-form parts (RawExtension, JSON, FieldsV1).
  */
 import { formatQuantity, parseQuantity } from '../meta/quantity.ts';
 import { isEmpty } from './empty-fields.ts';
@@ -23,7 +23,10 @@ export class DecodeError extends Error {
 
 export interface Decoded {
   readonly value: Record<string, unknown>;
-  /** The paths of unknown fields, such as `spec.containers[0].foo`, in document order. */
+  /**
+   * The paths of the first `maxReportedFields` unknown fields, such as `spec.containers[0].foo`, in the order in which
+   * they were found.
+   */
   readonly unknownFields: readonly string[];
 }
 
@@ -153,7 +156,10 @@ class Decoder {
     }
   }
 
-  /** null in a list or map is the zero value of its type. */
+  /**
+   * Decodes a list item or map value. Null becomes the zero value of a string, number, boolean, quantity or struct, and
+   * stays null for other types, such as a timestamp.
+   */
   #element(schema: Schema, value: unknown, place: Place): unknown {
     if (value !== null) return this.#value(schema, value, place);
     const resolved = this.#schemas.resolve(schema);
@@ -220,7 +226,7 @@ function decodeIntOrString(value: unknown): string | number {
 
 const rfc3339 = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}(?:[.,](\d+))?(?:Z|[+-]\d{2}:\d{2})$/;
 
-/** Caches recent timestamps by input text, because objects written together share them. */
+/** Caches recent `Time` values by input text, because objects written together often share them. */
 const knownTimes = new Map<string, string>();
 const maxKnownTimes = 256;
 

@@ -12,7 +12,10 @@ export interface Schema {
   readonly format?: string;
   readonly $ref?: string;
   readonly default?: unknown;
-  /** The allowed strings, published for clients. The kind's own validation enforces them. */
+  /**
+   * The allowed strings, published for clients. The decoder does not enforce them; that is left to the kind's own
+   * validation.
+   */
   readonly enum?: readonly string[];
   readonly items?: Schema;
   readonly properties?: Readonly<Record<string, Schema>>;

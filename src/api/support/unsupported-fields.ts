@@ -22,7 +22,7 @@ const unsupportedSources = [
   'vsphereVolume',
 ] as const;
 
-/** `field` is the path of the spec. */
+/** Returns warnings for the unsupported fields and volume sources of a pod spec. `field` is the path of the spec. */
 export function unsupportedPodFields(spec: PodSpec, field: string): string[] {
   const windows = [{ container: spec, field }, ...containersOf(spec, field)].filter(
     ({ container }) => Object.keys(container.securityContext?.windowsOptions ?? {}).length > 0,

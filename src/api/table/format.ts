@@ -37,7 +37,7 @@ export function count(object: object | undefined): number {
   return Object.keys(object ?? {}).length;
 }
 
-/** Formats an optional boolean. */
+/** Formats an optional boolean as `True`, `False` or `<unset>`. */
 export function printedBoolean(value: boolean | undefined): string {
   return value === undefined ? unset : value ? 'True' : 'False';
 }

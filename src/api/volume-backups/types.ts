@@ -13,7 +13,7 @@ export const backupResources = {
 
 /** A cluster has at most one policy. */
 export const policyName = 'default';
-/** Holds the repository's password and the S3 credentials. */
+/** The Secret that holds the repository's password and, for an S3 destination, the credentials. */
 export const repositorySecret = { namespace: 'kube-system', name: 'volume-backup' } as const;
 /** A claim with this annotation set to "true" is not backed up. */
 export const skipAnnotation = `${backupGroup}/skip`;
@@ -46,8 +46,8 @@ export interface VolumeBackupPolicy extends TypedObject {
     readonly schedule: string;
     readonly keep: Retention;
     /**
-     * If set, a backup fails if it needs to pause writes for longer than the default limit. Otherwise it is retried
-     * with a longer pause.
+     * If set, a backup fails if it needs to pause writes for longer than the limit. Otherwise it may be retried with a
+     * longer pause, unless its claim sets its own limit.
      */
     readonly limitPause?: boolean | undefined;
     readonly suspend?: boolean | undefined;
@@ -112,7 +112,10 @@ export interface PolicyStatus {
   readonly checkedRequest?: string | undefined;
   /** Names the backups of deleted or skipped claims whose data is gone while their records remain. */
   readonly removed?: string | undefined;
-  /** The node whose agent was too old for the last maintenance, and how often that has happened. */
+  /**
+   * The node whose agent was too old for the last maintenance, and a count of such attempts on any node. The count is
+   * used to choose the next node.
+   */
   readonly outdatedNode?: string | undefined;
   readonly outdatedAnswers?: number | undefined;
 }

@@ -20,7 +20,7 @@ export function volumeFor(claim: PersistentVolumeClaim, volume: PersistentVolume
   };
 }
 
-/** Returns the claim bound to the volume. Its status is not changed. */
+/** Returns the claim bound to the volume, without `makingFinalizer`. Its status is not changed. */
 export function claimWith(volume: PersistentVolume, claim: PersistentVolumeClaim): PersistentVolumeClaim {
   const volumeName = volume.metadata!.name!;
   const isNamed = claim.spec?.volumeName === volumeName;

@@ -7,12 +7,12 @@ export interface Home {
   readonly problem?: 'gone' | 'silent';
 }
 
-/** Matches label keys that identify a single node, from any driver. */
+/** A heuristic for label keys that identify a single node, whichever driver defines them. */
 const namesNode = /(hostname|node|nodename)$/i;
 
 /**
- * Returns the node to which the volume's node affinity ties it, or undefined if the volume is not tied to a single
- * node.
+ * Returns the node to which the volume's node affinity ties it. Returns undefined unless the affinity has exactly one
+ * term, which requires a single value of a label that matches `namesNode`.
  */
 export function homeOf({ spec }: PersistentVolume, nodes: readonly Node[]): Home | undefined {
   const [term, ...others] = spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];

@@ -79,7 +79,10 @@ export function localNodeOf({ spec }: PersistentVolume): string | undefined {
   return nodes?.length === 1 ? nodes[0] : undefined;
 }
 
-/** Whether the PersistentVolume refers to the volume with this handle on this node. */
+/**
+ * Whether the PersistentVolume refers to the local volume with this handle on this node. A PersistentVolume that is not
+ * tied to exactly one node matches on any node.
+ */
 export function refersTo(volume: PersistentVolume, node: string, handle: string): boolean {
   const { driver, volumeHandle } = volume.spec?.csi ?? {};
   return driver === localDriver && volumeHandle === handle && (localNodeOf(volume) ?? node) === node;

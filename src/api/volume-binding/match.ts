@@ -18,8 +18,8 @@ export interface Choice {
 }
 
 /**
- * Prefers a volume that is pre-bound to the claim. Otherwise chooses the smallest of the matching volumes with the
- * fewest access modes.
+ * Prefers a fitting volume that is pre-bound to the claim, and returns undefined if that volume is not accessible from
+ * `node`. Otherwise chooses the smallest of the matching volumes with the fewest access modes, if there are any.
  */
 export function chooseVolume(
   claim: PersistentVolumeClaim,
@@ -41,14 +41,17 @@ export function chooseVolume(
   return best;
 }
 
-/** Returns why the volume that the claim names cannot be bound to it, worded as in Kubernetes. */
+/**
+ * Returns why the volume that the claim names does not match it, worded as in Kubernetes, or undefined if it matches.
+ */
 export function refusalOf(volume: PersistentVolume, claim: PersistentVolumeClaim): string | undefined {
   if (volumeClass(volume) !== claimClass(claim)) return 'storageClassName does not match';
   return misfitOf(volume, claim);
 }
 
 /**
- * Returns why the volume does not fit the claim, worded as in Kubernetes. These checks also apply to pre-bound volumes.
+ * Returns why the volume does not fit the claim, worded as in Kubernetes, or undefined if it fits. These checks also
+ * apply to pre-bound volumes.
  */
 export function misfitOf(volume: PersistentVolume, claim: PersistentVolumeClaim): string | undefined {
   if (volume.metadata?.deletionTimestamp) return `the volume is marked for deletion "${volume.metadata.name}"`;
@@ -60,7 +63,7 @@ export function misfitOf(volume: PersistentVolume, claim: PersistentVolumeClaim)
   return (claim.spec?.accessModes ?? []).every((mode) => modes.includes(mode)) ? undefined : 'incompatible accessMode';
 }
 
-/** Whether the volume and the claim have the same volumeMode. */
+/** An absent volumeMode counts as `Filesystem`. */
 export function hasSameMode({ spec: volume }: PersistentVolume, { spec: claim }: PersistentVolumeClaim): boolean {
   return (volume?.volumeMode ?? 'Filesystem') === (claim?.volumeMode ?? 'Filesystem');
 }

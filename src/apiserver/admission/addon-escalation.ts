@@ -1,6 +1,7 @@
 /**
- * The cluster applies an Addon's objects with full rights, so only a user who has full rights may write an Addon. The
- * rule also covers the Addon's status, because the inventory in the status determines which objects are pruned.
+ * The cluster applies an Addon's objects with full rights, so only a user who has full rights may create or update an
+ * Addon. The rule also covers the Addon's status, because the inventory in the status determines which objects are
+ * pruned.
  */
 import { forbidden } from '../errors.ts';
 import type { Authorizer } from '../types.ts';

@@ -1,6 +1,6 @@
 /**
  * Kubernetes' "AlwaysPullImages": sets the pull policy Always, so that a pod needs the registry's permission for an
- * image even if its node has already cached the image.
+ * image even if its node has already cached the image. Images under `builtInPrefix` are exempt.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -43,8 +43,8 @@ export const alwaysPullImages: AdmissionPlugin = {
 };
 
 /**
- * An update can change a container's image but not its pull policy, so a new image is rejected unless the policy is
- * Always.
+ * An update can change a container's image but not its pull policy, so an image that is new to the pod is rejected
+ * unless the policy is Always or the image is built in.
  */
 export const alwaysPullChangedImages: AdmissionPlugin = {
   name: 'AlwaysPullImages',

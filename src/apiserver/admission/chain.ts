@@ -54,8 +54,8 @@ function makePlan(plugins: readonly AdmissionPlugin[], scope: AdmissionScope): P
 }
 
 /**
- * Runs the steps in order and records their durations. Reads the clock only once per step, because each write runs
- * about a dozen steps and most are very short.
+ * Runs the steps in order and records their durations. Reads the clock only once per step, because a write can run many
+ * steps and most are very short.
  */
 function runSteps(steps: readonly TimedStep[], request: AdmissionRequest): void | Promise<void> {
   let sinceMs = performance.now();

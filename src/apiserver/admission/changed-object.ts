@@ -14,7 +14,8 @@ import { replaceContents } from './replace-contents.ts';
 import type { AdmissionRequest } from './types.ts';
 
 /**
- * Decodes a mutated object against its schema. Unknown fields are dropped, or rejected with `Strict`.
+ * Decodes a mutated object against its schema, or returns it unchanged if the request's kind has none. Unknown fields
+ * are dropped, or rejected with `Strict`.
  *
  * @throws ApiError BadRequest if the value is not a valid object of the kind
  */
@@ -32,8 +33,8 @@ export function decodeChanged(
 }
 
 /**
- * Converts `changed` to the stored version and replaces the request's object with it. Returns whether the object
- * changed.
+ * Replaces the contents of the request's object with `changed`, which is first converted to the stored version and
+ * defaulted unless the request has its own `kind`. Returns whether the object changed.
  *
  * @throws ApiError if a conversion fails
  */

@@ -67,7 +67,7 @@ function changedDrivers(status: ResourceClaimStatus, old: ResourceClaimStatus): 
   return [...new Set([...onlyIn(status, old), ...onlyIn(old, status)].map(({ driver }) => driver))].sort();
 }
 
-/** Whether the user is a pod's service account and the allocation selects exactly that pod's node. */
+/** Whether the user is a service account whose token names a node, and the allocation selects exactly that node. */
 function runsOnNodeOf({ name, extra }: UserInfo, { nodeSelector }: AllocationResult): boolean {
   const values = extra?.[nodeNameExtra];
   if (!name.startsWith('system:serviceaccount:') || values?.length !== 1) return false;

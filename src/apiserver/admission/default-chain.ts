@@ -1,4 +1,7 @@
-/** The enabled admission plugins, in the same order as in Kubernetes. A plugin may mutate, validate, or both. */
+/**
+ * Lists the enabled admission plugins in the order in which they run. Plugins that Kubernetes also has follow its
+ * order. A plugin may mutate, validate, or both.
+ */
 
 import type { OptionalKinds } from '../../api/registry.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -42,7 +45,7 @@ export interface DefaultAdmissionOptions extends WebhookOptions, OptionalKinds {
   readonly clock: Clock;
   readonly config?: AdmissionConfig | undefined;
   readonly upgrade?: UpgradeState | undefined;
-  /** Additional plugins. They run after the built-in ones, but before policies, webhooks and quota. */
+  /** Additional plugins. They run after most built-in ones, but before policies, webhooks and quota. */
   readonly others: readonly AdmissionPlugin[];
 }
 

@@ -1,6 +1,7 @@
 /**
- * Adds default tolerations, so that pods stay for five minutes on a node that is not ready or unreachable. The plugin
- * also runs on updates, because validation rejects an update that omits existing tolerations.
+ * Adds default tolerations, so that a pod stays for five minutes on a node that is not ready or unreachable, unless it
+ * has its own toleration for that taint. The plugin also runs on updates, because validation rejects an update that
+ * omits existing tolerations.
  */
 import type { Pod, Toleration } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

@@ -1,4 +1,7 @@
-/** Kubernetes' "EventRateLimit": token buckets for writes of Events, so that a flood of them cannot fill the store. */
+/**
+ * Kubernetes' "EventRateLimit": token buckets for creates and updates of Events, which protect the store from a flood
+ * of them.
+ */
 import { createHash } from 'node:crypto';
 import { ApiError } from '../../api/status.ts';
 import type { Clock } from '../../lib/clock.ts';

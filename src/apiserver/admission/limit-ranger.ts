@@ -1,6 +1,6 @@
 /**
- * Kubernetes' "LimitRanger": sets default container requests and limits on new pods, and checks pods and claims against
- * the namespace's bounds. It reads LimitRanges from this replica, which may lag slightly.
+ * Kubernetes' "LimitRanger": sets default container requests and limits on new pods, and checks claims and new or
+ * resized pods against the namespace's bounds. It reads LimitRanges from this replica, which may lag behind the leader.
  */
 
 import type { Quantity } from '../../api/generated/types/apimachinery.ts';

@@ -9,8 +9,8 @@ const annotation = 'kubernetes.io/enforce-mountable-secrets';
 const truths = new Set(['1', 't', 'T', 'true', 'True', 'TRUE']);
 
 /**
- * Returns why the service account forbids the pod, or undefined if the pod is allowed. As in Kubernetes, projected
- * volumes are not checked.
+ * Returns why the service account forbids the pod, or undefined if the pod is allowed. Only `secret` volumes,
+ * environment variables and image pull secrets are checked; as in Kubernetes, projected volumes are not.
  */
 export function unlistedSecret(spec: PodSpec, account: ServiceAccount): string | undefined {
   if (!truths.has(account.metadata?.annotations?.[annotation] ?? '')) return undefined;

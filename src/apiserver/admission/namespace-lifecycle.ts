@@ -1,6 +1,6 @@
 /**
- * Prevents deletion of the system namespaces. Unlike in Kubernetes, it is the create handler, not this plugin, that
- * checks that a namespace exists and is not terminating.
+ * Prevents deletion of the namespaces in `immortalNamespaces`. Unlike in Kubernetes, it is the create handler, not this
+ * plugin, that checks that a namespace exists and is not terminating.
  */
 
 import { resources } from '../../api/types.ts';

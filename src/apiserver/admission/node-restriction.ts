@@ -1,6 +1,6 @@
 /**
- * Kubernetes' "NodeRestriction": an agent may write only its own node's objects. The authorizer has checked the path
- * and verb; the rules in `node-rules/` check the object.
+ * Kubernetes' "NodeRestriction": limits what a node may write to the resources listed here, mostly to the objects that
+ * belong to that node. The authorizer has checked the path and verb; the rules in `node-rules/` check the object.
  */
 import { logPipelines } from '../../api/log-pipelines/types.ts';
 import type { Store } from '../../store/types.ts';

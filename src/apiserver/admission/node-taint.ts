@@ -1,6 +1,6 @@
 /**
- * Kubernetes' "TaintNodesByCondition": taints each new Node as not ready, so that no pod is scheduled there before the
- * node reports that it is ready.
+ * Kubernetes' "TaintNodesByCondition": taints each new Node as not ready, so that only pods that tolerate the taint are
+ * scheduled there before the node reports that it is ready.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

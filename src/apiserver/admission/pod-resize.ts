@@ -1,6 +1,6 @@
 /**
- * Rejects a resize that the pod's node can never perform, because the node is too small, does not run Linux or lacks a
- * required feature (Kubernetes' "PodResizeValidator" and "NodeDeclaredFeatureValidator").
+ * Rejects a resize that the pod's node cannot perform, because the node does not exist, is too small, does not run
+ * Linux or lacks a required feature (Kubernetes' "PodResizeValidator" and "NodeDeclaredFeatureValidator").
  */
 import type { Node, Pod, PodSpec } from '../../api/generated/types/core-v1.ts';
 import { compareQuantities, milliValue, parseQuantity, unitValue } from '../../api/meta/quantity.ts';

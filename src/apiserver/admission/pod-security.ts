@@ -1,6 +1,7 @@
 /**
- * Kubernetes' "PodSecurity": applies the Pod Security Standards that a namespace's labels select. Pods that violate the
- * enforced level are rejected. Workloads with a violating template only get a warning.
+ * Kubernetes' "PodSecurity": applies the Pod Security Standards that a namespace's labels or the configured defaults
+ * select. Pods that violate the enforced level are rejected, unless they are exempt. A workload with a violating
+ * template gets at most a warning and an audit annotation.
  */
 
 import type { Pod, PodSpec, PodTemplateSpec } from '../../api/generated/types/core-v1.ts';
@@ -25,7 +26,7 @@ import { objectsOf } from './stored-objects.ts';
 import type { AdmissionPlugin, AdmissionRequest, AdmissionScope } from './types.ts';
 
 const annotationDomain = 'pod-security.kubernetes.io';
-/** The maximum number of existing pods that are checked when a namespace's level is tightened. */
+/** The maximum number of existing pods that are checked when a namespace's enforced level or version changes. */
 const maxExistingPods = 3_000;
 const ignoredSubresources = new Set(['exec', 'attach', 'binding', 'eviction', 'log', 'portforward', 'proxy', 'status']);
 const namespaces = resources.namespaces;
@@ -147,8 +148,8 @@ function isSignificant({ spec }: Pod, { spec: old }: Pod): boolean {
 }
 
 /**
- * Rejects malformed Pod Security labels. If the enforced level is tightened, warns about the existing pods that violate
- * it.
+ * Rejects Pod Security labels whose errors are new. If the enforced level is tightened or its version changes, warns
+ * about the existing pods that violate it.
  */
 function judgeNamespace(
   store: Pick<Store, 'range'>,

@@ -10,7 +10,7 @@ export interface RequestedSubject {
   readonly dnsNames: readonly string[];
 }
 
-/** @throws ApiError Forbidden if the request cannot be parsed */
+/** @throws ApiError Forbidden if the PKCS #10 request in `spec.request` cannot be parsed */
 export async function requestedSubject(request: AdmissionRequest): Promise<RequestedSubject> {
   // Imported lazily, because the library is large and rarely needed.
   await import('reflect-metadata');

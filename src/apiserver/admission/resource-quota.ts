@@ -1,7 +1,7 @@
 /**
- * Enforces ResourceQuotas. The transaction that stores an object also charges the quotas and checks that they are
- * unchanged. Concurrent masters therefore never exceed a quota, and a failed write is never charged. The quota
- * controller releases the usage of deleted objects.
+ * Enforces ResourceQuotas. The transaction that stores an object also charges the quotas and checks that the charged
+ * ones are unchanged. Concurrent writes on different masters therefore cannot use the same remaining quota, and a
+ * failed write is never charged. The quota controller releases usage, such as that of deleted objects.
  */
 import type { Pod, ResourceQuota } from '../../api/generated/types/core-v1.ts';
 import type { DeviceClass, ResourceClaim } from '../../api/generated/types/resource-v1.ts';
@@ -104,8 +104,8 @@ function contextOf(store: QuotaStore, namespace: string): QuotaContext {
 }
 
 /**
- * Serializes the writes that are charged to a namespace's quotas. Concurrent writes would conflict on the quota objects
- * and have to retry.
+ * Serializes this replica's writes that are charged to a namespace's quotas. Concurrent writes would conflict on the
+ * quota objects and have to retry.
  */
 class Turns {
   readonly #last = new Map<string, { readonly done: Promise<void>; waiting: number }>();

@@ -1,6 +1,6 @@
 /**
- * Kubernetes' "StorageObjectInUseProtection": adds a finalizer to claims, volumes and VolumeAttributesClasses. A
- * controller removes it once the object is unused.
+ * Kubernetes' "StorageObjectInUseProtection": adds a finalizer to new claims, volumes and VolumeAttributesClasses. A
+ * controller removes it once the object is being deleted and is no longer in use.
  */
 import type { AdmissionPlugin } from './types.ts';
 

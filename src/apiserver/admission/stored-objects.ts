@@ -37,7 +37,8 @@ export function deriveFrom<R>(
         onEvents: () => {
           value = undefined;
         },
-        // The watch closes when a Raft snapshot replaces the store's state. Invalidate the value and watch again.
+        // The store closed the watch, for example because a Raft snapshot replaced its state. Invalidate the value and
+        // watch again.
         onClose: () => queueMicrotask(() => follow(resource)),
       }),
     );
@@ -51,7 +52,7 @@ export function deriveFrom<R>(
   };
 }
 
-/** Returns the objects sorted by name. They are shared and must not be modified. */
+/** Returns the objects in key order, which within a namespace is by name. They are shared and must not be modified. */
 export function objectsOf(
   store: Pick<Store, 'range'>,
   resource: Named,

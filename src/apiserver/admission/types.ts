@@ -1,5 +1,5 @@
 /**
- * Types for admission, which every write and connect request passes. The mutating plugins run first, in order. The
+ * Types for admission, which checks the API's write and connect requests. The mutating plugins run first, in order. The
  * object is then defaulted and validated, and the validating plugins run last. A plugin rejects a request by throwing
  * an ApiError.
  */
@@ -22,8 +22,9 @@ export interface AdmissionRequest {
   readonly user: UserInfo;
   readonly dryRun: boolean;
   /**
-   * The request's own copy, which plugins modify in place. Absent for DELETE. For CONNECT (PodExecOptions) and for a
-   * subresource with its own body (binding, eviction), it holds that body, and `kind` is set.
+   * The request's own copy, which plugins modify in place. Absent for DELETE. For CONNECT it holds the options, such as
+   * PodExecOptions, and for a subresource with its own body, such as a binding or an eviction, it holds that body. In
+   * both cases `kind` is set.
    */
   readonly object?: KubernetesObject | undefined;
   /** The stored object. It is shared and must not be modified. Absent for CREATE and CONNECT. */
@@ -61,9 +62,9 @@ export interface Charge {
    */
   enter(): Promise<() => void>;
   /**
-   * Plans the charge from the current state. It is called again after each failed transaction.
+   * Plans the charge from the current state. It is called again whenever the write's transaction is retried.
    *
-   * @throws ApiError Forbidden
+   * @throws ApiError Forbidden if a quota refuses the write, or another ApiError if this replica cannot catch up
    */
   plan(): Promise<TransactionPart>;
 }
@@ -92,7 +93,7 @@ export interface AdmissionPlugin {
   handles(scope: AdmissionScope): boolean;
   /** Modifies the object, or rejects the request. */
   readonly mutate?: AdmissionStep | undefined;
-  /** Checks the object as it will be stored. */
+  /** Checks the request after all mutating plugins have run. */
   readonly validate?: AdmissionStep | undefined;
   /**
    * Whether the plugin would treat every copy of this new object the same way. Copies differ only in name and uid, or

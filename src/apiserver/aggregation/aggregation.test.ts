@@ -1,4 +1,7 @@
-/** Tests proxying, identity headers, discovery and availability against a real aggregated API server. */
+/**
+ * Tests proxying, identity headers, discovery and availability against an in-process HTTPS server that acts as an
+ * aggregated API server.
+ */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';

@@ -1,7 +1,7 @@
 /**
  * Proxies requests to aggregated API servers. The user is sent in headers, which the server trusts because this master
- * presents the front proxy's certificate. Unless the APIService sets `insecureSkipTLSVerify`, the server is verified
- * with the APIService's `caBundle` and the name `SERVICE.NAMESPACE.svc`.
+ * presents the front proxy's certificate. Unless the APIService sets `insecureSkipTLSVerify`, the server's certificate
+ * must be valid for `SERVICE.NAMESPACE.svc` and is verified with the APIService's `caBundle`, if it has one.
  */
 
 import type { IncomingMessage } from 'node:http';
@@ -65,9 +65,10 @@ export class Aggregator {
   }
 
   /**
-   * Fetches a document from the aggregated server for this master's own use.
+   * Fetches a document from the aggregated server for this master's own use, even if the APIService is marked
+   * unavailable.
    *
-   * @throws Error
+   * @throws Error if the request fails or the response is too large. An HTTP error status is returned, not thrown.
    */
   async fetch(
     remote: RemoteService,

@@ -1,6 +1,7 @@
 /**
- * Runs on the leader. Registers an APIService for every group version that this server serves itself, as kube-apiserver
- * does. `metrics.k8s.io` gets no APIService, so that an installed metrics server can register its own.
+ * Runs on the leader. Registers APIServices for the group versions that this server serves itself, as kube-apiserver
+ * does. `apiregistration.k8s.io` gets none. Neither does `metrics.k8s.io`, so that an installed metrics server can
+ * register its own.
  */
 import type { KindRegistry } from '../../api/definition.ts';
 import type { APIService } from '../../api/generated/types/apiregistration-v1.ts';
@@ -68,8 +69,8 @@ export function localApiServices(
 }
 
 /**
- * Creates missing APIServices and deletes those whose group version is no longer served, at the start and whenever the
- * set of served group versions changes.
+ * Creates missing APIServices, and deletes the automatically managed ones whose group version is no longer served. It
+ * does so at the start and whenever a periodic check finds that the served group versions have changed.
  */
 export function startLocalServices(
   { client, signal }: LeaderContext,

@@ -1,4 +1,7 @@
-/** Tracks the APIServices that delegate a group version to another server (Kubernetes' aggregation layer). */
+/**
+ * Tracks the cluster's APIServices, and indexes those that delegate a group version to another server (Kubernetes'
+ * aggregation layer).
+ */
 import type { APIService } from '../../api/generated/types/apiregistration-v1.ts';
 import type { Store } from '../../store/types.ts';
 import { FollowedKind } from '../followed-kind.ts';
@@ -29,7 +32,9 @@ export class RemoteServices {
     return this.#index().get(`${group}/${version}`);
   }
 
-  /** Returns the services sorted by group priority, then by version priority. */
+  /**
+   * Returns the remote services, highest priority first: by group priority, then by version priority within a group.
+   */
   list(): RemoteService[] {
     const all = [...this.#index().values()];
     const priorityOf = new Map<string, number>();

@@ -6,7 +6,10 @@ import { isHeadless } from '../../api/kinds/service/changes.ts';
 import { familyOf, type IpFamily } from '../../api/meta/address-range.ts';
 import { fieldInvalid } from '../../api/meta/field-error.ts';
 
-/** Sets `ipFamilies` and `ipFamilyPolicy` in place. `cluster` lists the cluster's families, the primary one first. */
+/**
+ * Sets `ipFamilies` and `ipFamilyPolicy` in place, and returns any validation errors. `cluster` lists the cluster's
+ * families, the primary one first.
+ */
 export function setIpFamilies(spec: ServiceSpec, cluster: readonly IpFamily[], isNew: boolean): FieldError[] {
   const families = (spec.ipFamilies ?? []) as IpFamily[];
   const addresses = (spec.clusterIPs ?? []).filter((address) => isIP(address) > 0);

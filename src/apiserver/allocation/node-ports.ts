@@ -28,9 +28,9 @@ export function portsOf(service: Service | undefined): number[] {
 const full = 'failed to allocate a nodePort: range is full';
 
 /**
- * Assigns the node ports that the Service lacks. `held` lists the node ports that the Service already owns. As in
- * Kubernetes, ports with the same number and different protocols share a node port. Returns validation errors, or a
- * string with the message of an internal error.
+ * Checks the node ports that the Service requests, and assigns in place those that it needs but lacks. `held` lists the
+ * node ports that the Service already owns. As in Kubernetes, ports with the same number and different protocols share
+ * an assigned node port. Returns validation errors, or a string with the message of an internal error.
  */
 export function givePorts(
   service: Service,

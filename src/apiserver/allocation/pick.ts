@@ -3,7 +3,10 @@
  * The lower part, which is reserved for explicit requests, is scanned last.
  */
 
-/** The number of offsets that are tried before a band is considered exhausted. */
+/**
+ * The maximum number of offsets that are tried in one band. A larger band may be reported as full although it has free
+ * offsets.
+ */
 const maxTries = 1 << 17;
 
 /** The first `reserved` offsets are allocated last. Returns undefined if no free offset was found. */

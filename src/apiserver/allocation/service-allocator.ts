@@ -36,7 +36,7 @@ export interface ServiceAllocatorOptions {
   readonly families: readonly IpFamily[];
   readonly clock: Clock;
   readonly newUid: () => string;
-  /** A number in [0, 1). */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number;
 }
 

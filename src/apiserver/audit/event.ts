@@ -18,7 +18,7 @@ export interface AuditedRequest {
 
 export interface AuditOutcome {
   readonly code: number;
-  /** The Status of a failure or a deletion. */
+  /** The response body, if it was captured and is a Status, as it usually is for a failure. */
   readonly status?: Status | undefined;
   readonly requestObject?: unknown;
   readonly responseObject?: unknown;
@@ -92,7 +92,10 @@ function statusOf({ code, status }: AuditOutcome): object {
   return { metadata: {}, status: 'Failure', message, reason, ...(details && { details }), code };
 }
 
-/** Returns the object, without its managed fields if `omitManagedFields` is set. */
+/**
+ * Returns the object. If `omitManagedFields` is set, the managed fields of the object, or of each item of a list, are
+ * left out.
+ */
 function shown(object: unknown, omitManagedFields: boolean): unknown {
   if (!omitManagedFields || object === null || typeof object !== 'object') return object;
   const { items } = object as { items?: unknown };

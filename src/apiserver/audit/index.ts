@@ -1,6 +1,6 @@
 /**
- * Records requests as the audit policy specifies, and sends the events to the log file and the webhook. Without a
- * policy, auditing is off and costs nothing.
+ * Records requests as the audit policy specifies, and sends the events to a log file, a webhook or both. Without a
+ * policy, auditing is off.
  */
 
 import { readFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ import { type Decision, decide, type Policy, parsePolicy, type Stage } from './p
 import { AuditWebhook, type AuditWebhookConfig } from './webhook.ts';
 
 export interface AuditConfig {
-  /** YAML of kind Policy, `audit.k8s.io/v1`. */
+  /** The path of a YAML file that holds an `audit.k8s.io/v1` Policy. */
   readonly policyFile: string;
   readonly log?: LogFileConfig | undefined;
   readonly webhook?: AuditWebhookConfig | undefined;
@@ -142,8 +142,9 @@ export class AuditTrail {
   }
 
   /**
-   * Like `started`, but also flushes the event, so that a power loss during a long session such as exec does not erase
-   * the record of its start. Resolves when the event is on disk, or after `maxFlushWaitMs`.
+   * Like `started`, but also records that the request was allowed and flushes the sinks, so that a power loss during a
+   * long session such as exec does not erase the record of its start. Resolves when the flush has finished, or after
+   * `maxFlushWaitMs`.
    */
   async opened(code: number): Promise<void> {
     this.annotate('authorization.k8s.io/decision', 'allow');

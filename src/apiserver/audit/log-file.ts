@@ -31,7 +31,10 @@ const rotationTime = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}Z$/;
 
 export interface AuditSink {
   write(event: object): void;
-  /** Makes the events written so far durable. Never rejects: failures are logged and counted. */
+  /**
+   * Flushes the events written so far. The log file waits until they are written and, where possible, synced. The
+   * webhook only starts sending. Never rejects: failures are logged and counted.
+   */
   flush?(): Promise<void>;
   /** Writes the remaining events and closes the sink. */
   close(): Promise<void>;
@@ -46,8 +49,8 @@ export class AuditLogFile implements AuditSink {
   #stream: WriteStream | NodeJS.WriteStream | undefined;
   #writing: Promise<void> | undefined;
   /**
-   * The promise that all current callers of `flush` share. It resolves after the next batch has been written and
-   * synced.
+   * The promise shared by the `flush` calls that wait for the next batch. It resolves after the attempt to write and
+   * sync that batch, even if the attempt fails.
    */
   #synced: PromiseWithResolvers<void> | undefined;
 

@@ -1,5 +1,6 @@
 /**
- * Sends audit events to a webhook in batches, with retries. Events that overflow the buffer are dropped and counted.
+ * Sends audit events to a webhook in batches, with retries. Events that overflow the buffer or run out of retries are
+ * dropped and counted.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';

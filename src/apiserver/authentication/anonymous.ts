@@ -22,7 +22,10 @@ export function isOpenToAnonymous(path: string): boolean {
   return openPaths.test(path);
 }
 
-/** Denies anonymous access at endpoints that consult only the authorizer, such as the registry and the dashboard. */
+/**
+ * Denies anonymous callers everything except `openPaths`. It protects endpoints that consult only the authorizer, such
+ * as the registry and the dashboard.
+ */
 export const denyAnonymous: Authorizer = {
   authorize: ({ user, resource, path }) =>
     user.name === anonymousName && (resource !== undefined || !isOpenToAnonymous(path))

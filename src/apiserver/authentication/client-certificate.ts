@@ -34,9 +34,11 @@ export function peerOf(socket: TLSSocket): PeerCertificateSource {
 }
 
 /**
- * The common name is the user, and the organizations are the groups. Returns undefined if no certificate was presented.
+ * The common name is the user, and the organizations are the groups, to which `system:authenticated` is added. Returns
+ * undefined if no certificate was presented.
  *
- * @throws ApiError Unauthorized if the certificate is untrusted or names no user
+ * @throws ApiError Unauthorized if the certificate is untrusted, has a recorded problem or does not name exactly one
+ * user
  */
 export function certificateUser(peer: PeerCertificateSource): UserInfo | undefined {
   const { authorized, subject, problem, dates } = peer;

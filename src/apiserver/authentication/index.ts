@@ -1,7 +1,7 @@
 /**
- * Authenticates a request by its client certificate or bearer token. A request with neither is `system:anonymous`, to
- * which the default roles grant little more than version and health. An invalid certificate or token gets a 401 and
- * never falls back to anonymous.
+ * Authenticates a request by its client certificate or, if it has none, by its bearer token. A request with neither is
+ * `system:anonymous`, to which the default roles grant little more than version and health. An invalid certificate or
+ * token gets a 401 and never falls back to anonymous.
  */
 
 import { ApiError } from '../../api/status.ts';
@@ -63,7 +63,10 @@ export class Authenticator {
     }
   }
 
-  /** @throws ApiError Unauthorized if `user` is anonymous and `path` needs credentials */
+  /**
+   * @throws ApiError Unauthorized if anonymous access is limited to `health`, `user` is anonymous and `path` needs
+   * credentials
+   */
   requireCredentials(user: UserInfo, path: () => string): void {
     if (this.#options.anonymous === 'health' && user.name === anonymousName && !isOpenToAnonymous(path()))
       throw new ApiError('Unauthorized', 'Unauthorized');

@@ -1,4 +1,7 @@
-/** Tests OIDC, and the authentication and authorization webhooks, against real HTTPS servers. */
+/**
+ * Tests OIDC, and the authentication and authorization webhooks, against an in-process HTTPS server that acts as the
+ * provider and the webhooks.
+ */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:https';

@@ -1,7 +1,7 @@
 /**
  * Caches the keys of an OpenID Connect provider. Cached keys stay in use until a refresh succeeds, so users can
- * authenticate while the provider is down. The keys are refreshed in the background when they are old, and when a token
- * has an unknown key.
+ * authenticate while the provider is down. Old keys are refreshed in the background. A token that no cached key
+ * verifies can also trigger a refresh, and waits for it.
  */
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose';
 import type { Clock } from '../../lib/clock.ts';
@@ -9,13 +9,13 @@ import type { HttpsEndpoint } from '../outgoing/https-endpoint.ts';
 
 const timeoutMs = 10_000;
 const maxAgeMs = 10 * 60_000;
-/** The minimum time between fetches, so that tokens with bogus keys cannot flood the provider. */
+/** The minimum time between fetches once keys are cached, so that tokens with bogus keys cannot flood the provider. */
 const pauseMs = 10_000;
 
 export type KeySet = ReturnType<typeof createLocalJWKSet>;
 
 export class ProviderKeys {
-  /** The provider's discovery document. */
+  /** The endpoint that serves the provider's discovery document. It is also used to fetch the keys. */
   readonly #endpoint: HttpsEndpoint;
   readonly #issuer: string;
   readonly #clock: Clock;
@@ -37,10 +37,10 @@ export class ProviderKeys {
   }
 
   /**
-   * Returns keys that are newer than `tried`, fetching them if needed. Returns undefined if there are none and the last
-   * fetch was too recent to fetch again.
+   * Returns keys that were fetched later than `tried`, or undefined if there are none and the last fetch was too recent
+   * to fetch again.
    *
-   * @throws Error if the provider does not respond
+   * @throws Error if the fetch fails
    */
   async newerThan(tried: KeySet): Promise<KeySet | undefined> {
     if (!this.#reading && this.#clock.monotonicMs() - this.#fetchedMs <= pauseMs)

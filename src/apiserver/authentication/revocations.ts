@@ -1,7 +1,7 @@
 /**
  * Revoked identities, stored in the replicated state under a prefix that API clients cannot write. A revocation
- * invalidates every credential issued for a name up to that time, by any CA. Later credentials are valid. Records are
- * never deleted, because the lifetime of the name's certificates is unknown.
+ * invalidates every credential issued for a name up to that time, by any CA. Later credentials are valid. Masters are
+ * an exception: see `isMaster`. Records are never deleted, because the lifetime of the name's certificates is unknown.
  */
 import { ApiError } from '../../api/status.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -14,7 +14,10 @@ const retryMs = 500;
 export interface Revocation {
   readonly name: string;
   readonly revokedMs: number;
-  /** Credentials issued up to this time are refused. It is later than `revokedMs` if an issuer's clock was ahead. */
+  /**
+   * Credentials issued up to this time are refused, unless the name is a master's. It can be later than `revokedMs`,
+   * for example if an issuer's clock was ahead.
+   */
   readonly cutoffMs: number;
 }
 
@@ -98,7 +101,7 @@ export class Revocations {
         cancel = () => watch.cancel();
         listener();
       } catch {
-        // The revision was compacted meanwhile. The next watch starts at a later one.
+        // Retries later, for example if the watch's start revision was compacted meanwhile.
         again();
       }
     };

@@ -15,7 +15,10 @@ import { identities, type UserInfo } from '../types.ts';
 import { issueLegacyToken, type LegacyTokenRequest, legacyIssuer, legacyUser } from './legacy-tokens.ts';
 import { jsonWebKeySet, type ServiceAccountKeys } from './service-account-keys.ts';
 
-/** An object that a token is bound to. Deleting the object invalidates the token. */
+/**
+ * An object that a token refers to. Deleting the object invalidates the token, unless it is the node named in a pod's
+ * token.
+ */
 export interface BoundObject {
   readonly name: string;
   readonly uid: string;
@@ -29,7 +32,7 @@ export interface TokenRequestClaims {
   readonly pod?: BoundObject | undefined;
   readonly secret?: BoundObject | undefined;
   readonly node?: BoundObject | undefined;
-  /** The number of seconds after which using the token warrants a warning. */
+  /** Sets the token's `warnafter` claim to this many seconds after the issue time. */
   readonly warnAfterSeconds?: number | undefined;
 }
 
@@ -64,7 +67,10 @@ export class TokenError extends Error {
 
 /** The maximum number of cached signature verifications. The bound objects are still checked on every request. */
 const maxCached = 4_096;
-/** Tolerates a small skew between the issuer's clock and this master's. */
+/**
+ * Lets this master accept a new token from an issuer whose clock is slightly ahead. Expiry is checked separately,
+ * without this tolerance.
+ */
 const clockToleranceSeconds = 10;
 const maxTokenLength = 16 * 1024;
 
@@ -188,7 +194,10 @@ export class ServiceAccountTokens {
     }
   }
 
-  /** @throws TokenError if the account or the bound object was deleted or recreated */
+  /**
+   * @throws TokenError if the claims name no service account, or if the account or the bound object was deleted or
+   * recreated
+   */
   #userOf(claims: Claims): UserInfo {
     const bound = claims['kubernetes.io'];
     if (!bound?.namespace || !bound.serviceaccount?.name)

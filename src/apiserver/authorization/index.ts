@@ -34,7 +34,10 @@ export interface Authorization {
   readonly policy: RbacPolicy;
 }
 
-/** Additional authorizers that run before and after the node and RBAC authorizers. */
+/**
+ * Additional authorizers that run before and after the node and RBAC authorizers. Members of `system:masters` are
+ * allowed before any of them runs.
+ */
 export interface OtherAuthorizers {
   readonly first: readonly Authorizer[];
   readonly last: readonly Authorizer[];

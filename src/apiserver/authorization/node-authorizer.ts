@@ -1,7 +1,7 @@
 /**
  * Kubernetes' node authorizer, with its messages: an agent may read what its pods need and write its own objects.
  * `admission/node-restriction.ts` makes the checks that depend on the written object. Resources without a rule here
- * follow the role `system:node`.
+ * follow the built-in rules of the role `system:node`.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { isOnEveryNode } from '../../api/log-pipelines/scope.ts';

@@ -86,7 +86,7 @@ export function isAttachedTo(store: Pick<Store, 'get'>, name: string, node: stri
   return item !== undefined && (decodeLean(recordOf(item)) as TypedObject as VolumeAttachment).spec?.nodeName === node;
 }
 
-/** Whether a pod on the node uses the ResourceClaim, by name or through a template. */
+/** Whether a pod on the node uses the ResourceClaim: by name, through a template or for its extended resources. */
 export function usesResourceClaim(
   store: Pick<Store, 'range'>,
   namespace: string,

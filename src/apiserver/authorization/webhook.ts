@@ -18,7 +18,7 @@ export interface AuthorizationWebhookConfig extends EndpointConfig {
   readonly timeoutMs?: number | undefined;
   /** How long a decision that allows a request is cached. Default 300. */
   readonly authorizedSeconds?: number | undefined;
-  /** How long any other decision is cached. Default 30. */
+  /** How long a denial or a "no opinion" from the webhook is cached. Failed calls are not cached. Default 30. */
   readonly unauthorizedSeconds?: number | undefined;
 }
 

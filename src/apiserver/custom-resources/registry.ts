@@ -1,6 +1,6 @@
 /**
- * The registry of built-in kinds and those that CustomResourceDefinitions declare. It is updated in the same event loop
- * turn in which the store applies a change, so every master serves exactly the kinds in its replica.
+ * The registry of built-in kinds and those that established CustomResourceDefinitions declare. It is updated in the
+ * same event loop turn in which the store applies a change, so the kinds that a master serves match its replica.
  */
 import { setMaxListeners } from 'node:events';
 import { canonicalJson } from '../../api/canonical-json.ts';
@@ -34,7 +34,7 @@ export type CustomChecks = Readonly<Record<string, CheckObject>>;
 export interface CustomRegistryOptions {
   readonly builtIn: KindRegistry;
   readonly store: Pick<Store, 'range' | 'watch' | 'revision'>;
-  /** Creates the converter for a CRD that has a conversion webhook. */
+  /** Creates the function that calls a CRD's conversion webhook. */
   readonly converter?: ((crd: CustomResourceDefinition) => ConvertObjects) | undefined;
   readonly checks?: CustomChecks | undefined;
 }

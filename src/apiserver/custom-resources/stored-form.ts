@@ -9,8 +9,8 @@ import { apiVersionOf, type KubernetesObject } from '../../api/types.ts';
 import { decodeFresh, type ObjectRecord } from '../object-record.ts';
 
 /**
- * For each served version, maps stored bytes to served bytes. An entry lasts as long as the store holds the stored
- * bytes.
+ * For each served version, maps stored bytes to served bytes. An entry lasts as long as something, usually the store,
+ * references the stored bytes.
  */
 const shownForms = new WeakMap<CustomKind, WeakMap<Uint8Array, Uint8Array>>();
 

@@ -30,7 +30,10 @@ export interface FoundObject {
 export interface Finding {
   /** Objects whose names start with the text come first. */
   readonly objects: readonly FoundObject[];
-  /** False if there may be more matches. */
+  /**
+   * False if the search stopped early or the results were truncated. Namespaces beyond `maxNamespaces` are skipped
+   * without affecting it.
+   */
   readonly complete: boolean;
 }
 
@@ -85,7 +88,7 @@ export async function findObjects(
   return { objects: found.slice(0, maxFound), complete: complete && found.length <= maxFound };
 }
 
-/** Returns one version of each searchable kind, with the kinds that users create directly first. */
+/** Returns one version of each searchable kind, sorted by `kindRank`. */
 function searched(definitions: readonly ResourceDefinition[]): ResourceDefinition[] {
   const byKind = new Map<string, ResourceDefinition>();
   for (const definition of definitions) {
@@ -97,15 +100,18 @@ function searched(definitions: readonly ResourceDefinition[]): ResourceDefinitio
 }
 
 /**
- * Ranks a kind for the search order: 0 for objects that users name themselves, 1 for pods and ReplicaSets, and 2 for
- * the `*.k8s.io` groups other than networking, whose objects are mostly built in.
+ * Ranks a kind for the search order, lowest first: 1 for pods and ReplicaSets, whose names are usually generated, 2 for
+ * the `*.k8s.io` groups other than networking, whose objects are mostly built in, and 0 for all other kinds.
  */
 function kindRank({ group, resource }: ResourceDefinition): number {
   if (resource === 'pods' || resource === 'replicasets') return 1;
   return group.endsWith('.k8s.io') && group !== 'networking.k8s.io' ? 2 : 0;
 }
 
-/** Returns the namespaces in which the user may list the kind. `[undefined]` means all namespaces. */
+/**
+ * Returns `[undefined]` if the user may list the kind cluster-wide. Otherwise, returns the namespaces in which the user
+ * may list it, among the first `maxNamespaces` in which the user has a RoleBinding.
+ */
 async function listableNamespaces(
   api: FinderOptions['api'],
   context: RequestContext,

@@ -27,7 +27,7 @@ interface Question {
   readonly body?: object;
 }
 
-/** The responses by key. A value is undefined if its request was rejected. */
+/** The response bodies by question key. A value is undefined if the API responded with an error. */
 type Answers = Record<string, unknown>;
 
 /** The exports of `web/first-view/draw.tsx`. */
@@ -55,7 +55,7 @@ export function isOpened({ method, headers }: HttpRequest): boolean {
 export class FirstViews {
   readonly #code: string;
   readonly #logger: Pick<Logger, 'error'> | undefined;
-  /** Loaded when the first view is rendered. */
+  /** Loaded on first use. */
   #drawing: Drawing | undefined;
 
   constructor(code: string, logger?: Pick<Logger, 'error'>) {
@@ -106,7 +106,7 @@ export class FirstViews {
   }
 }
 
-/** Returns undefined if the request was rejected. */
+/** Returns the parsed response body, or undefined if the API responded with an error. */
 async function answerTo(
   { path, accept = 'application/json', body }: Question,
   request: HttpRequest,

@@ -1,8 +1,8 @@
 /**
- * The node and pod summary on the dashboard's first page: the fullest nodes with their usage and requests, and
- * unhealthy pods. It is computed from the master's memory, so a cluster of 100,000 pods needs no more requests than a
- * small one. Scanning the pods uses at most {@link maxShare} of a core, so in a very large cluster the result may be
- * several seconds old.
+ * The node and pod summary on the dashboard's first page: unready and full nodes with their usage and requests, and
+ * unhealthy pods. The master computes it from memory and asks the agents of the listed nodes for usage, so the page
+ * needs no more requests for 100,000 pods than for a few. Scanning the pods uses at most {@link maxShare} of a core on
+ * average, so in a very large cluster the result may be several seconds old.
  */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { podRequests, toResources } from '../../api/meta/pod-resources.ts';
@@ -17,7 +17,7 @@ const sumsMs = 2_000;
 const maxShare = 1 / 200;
 /** How long to wait for usage from agents. After that, the previous measurements are used. */
 const usageMs = 300;
-/** The maximum number of entries in the summary. */
+/** The maximum numbers of nodes and of groups of unhealthy pods in the summary. */
 const maxNodes = 50;
 const maxPods = 100;
 
@@ -41,11 +41,16 @@ export interface NodeAtAGlance {
 }
 
 export interface Glance {
-  /** Nodes that are not ready come first, then the fullest. Absent if the user may not list nodes. */
+  /**
+   * At most `maxNodes` nodes: those that are not ready first, then the fullest. Absent if the user may not list nodes.
+   */
   readonly nodes?: readonly NodeAtAGlance[];
   /** The total number of nodes, including those not shown. */
   readonly nodeCount?: number;
-  /** The unhealthy pods. Absent if the user may not list pods in the namespace. */
+  /**
+   * At most `maxPods` groups of unhealthy pods. Absent if the user may not list pods in the requested namespace, or
+   * cluster-wide if none was requested.
+   */
   readonly pods?: readonly UnhealthyPods[];
 }
 

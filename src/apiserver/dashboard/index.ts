@@ -239,7 +239,10 @@ function parse(body: Buffer): Record<string, unknown> {
   }
 }
 
-/** Prevents another site from signing its visitors in or out (CSRF). */
+/**
+ * Rejects requests that do not come from the dashboard's own page, so that another site cannot sign its visitors in or
+ * out (CSRF). It also rejects requests through `kubectl proxy`.
+ */
 function mustBeOwnPage({ request }: Exchange): void {
   if (isFromLocalProxy(request))
     throw new ApiError(

@@ -3,11 +3,11 @@
  * The cookie contains either the sign-in token, which is verified on each request, or the user that a certificate
  * named.
  *
- * **A cookie is accepted only for fetches by the dashboard's own page.** Browsers report each request's source (Fetch
- * Metadata), and pages of other origins, including other ports of the same host, cannot forge it. The cookie is ignored
- * on a navigation, for example to a page that a pod serves through the API. A WebSocket must come from the same origin.
- * The only navigation that uses the cookie is to the dashboard's first page, which changes nothing and which other
- * origins cannot read (`first-view.ts`).
+ * **The API accepts the cookie only on fetches and WebSockets from the dashboard's origin.** Browsers report each
+ * request's source (Fetch Metadata), and pages of other origins, including other ports of the same host, cannot forge
+ * it. The cookie is ignored on a navigation, for example to a page that a pod serves through the API. The one exception
+ * is a navigation to the dashboard's first page, which changes nothing and which other origins cannot read
+ * (`first-view.ts`).
  */
 import { randomUUID } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';

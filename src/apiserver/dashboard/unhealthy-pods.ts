@@ -8,7 +8,10 @@ export interface UnhealthyPods {
   readonly name: string;
   /** The status that kubectl prints. */
   readonly text: string;
-  /** `kind` is the resource with its group, such as `deployments.apps`. Absent for a pod without a workload. */
+  /**
+   * `kind` is the resource with its group, such as `deployments.apps`. Absent if the pod has no controller, or its
+   * controller's kind is not in `workloadKinds`.
+   */
   readonly workload?: { readonly kind: string; readonly name: string };
   /** The number of pods in the group. Absent if there is only one. */
   readonly count?: number;

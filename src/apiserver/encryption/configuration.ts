@@ -40,7 +40,7 @@ type Fields = Readonly<Record<string, unknown>>;
 /**
  * Parses YAML or JSON.
  *
- * @throws Error that names the invalid field, and never includes a key
+ * @throws Error if the text cannot be parsed or is invalid. Validation errors name the field and never include a key.
  */
 export function parseEncryptionConfiguration(text: string): readonly EncryptionRule[] {
   const file = fieldsOf(readYaml(text), 'the file');
@@ -70,7 +70,10 @@ export function parseEncryptionConfiguration(text: string): readonly EncryptionR
   return rules;
 }
 
-/** Returns the providers of the rules that name the kind, else of its group's wildcard, else of the global wildcard. */
+/**
+ * Returns the providers of the rules that name the kind, else of its group's wildcard, else of the global wildcard.
+ * Returns undefined if no rule applies.
+ */
 export function providersFor(rules: readonly EncryptionRule[], kind: StoredKind): readonly Provider[] | undefined {
   const candidates = [kind, { group: kind.group, resource: '*' }, { group: '*', resource: '*' }];
   for (const candidate of candidates) {
@@ -80,7 +83,10 @@ export function providersFor(rules: readonly EncryptionRule[], kind: StoredKind)
   return undefined;
 }
 
-/** Returns a string that is equal for equivalent rules. It contains no key material. */
+/**
+ * Describes the rules by the names of their kinds, providers and keys, so that a change can be detected. The result
+ * contains no key material.
+ */
 export function describeRules(rules: readonly EncryptionRule[]): string {
   const describe = (provider: Provider) => {
     if (provider.type === 'identity') return provider.type;

@@ -19,8 +19,8 @@ const nonceBytes = 12;
 const tagBytes = 16;
 const headBytes = idLength + 1 + saltBytes + nonceBytes;
 /**
- * The number of values that are encrypted with one derived key. It is far below the 2^32 random nonces that NIST SP
- * 800-38D allows for a key.
+ * The maximum number of values that are encrypted with one derived key. It is far below NIST's limit of 2^32 random
+ * nonces per key (SP 800-38D).
  */
 const maxValuesPerSalt = 2 ** 24;
 /** The maximum number of cached derived keys. There is usually one per start of a master. */

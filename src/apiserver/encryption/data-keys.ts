@@ -27,8 +27,8 @@ export interface DataKeysRecord {
   readonly keys: readonly DataKeyEntry[];
   readonly files: Readonly<Record<string, string>>;
   /**
-   * When each wrapping key first wrapped a data key. Earlier versions neither write nor preserve this field and
-   * `retired`.
+   * When each wrapping key first wrapped a data key. The wrapping keys of the cluster's first record have no entry.
+   * Earlier versions neither write nor preserve this field and `retired`.
    */
   readonly firstUsedAt?: Readonly<Record<string, string>> | undefined;
   /**
@@ -44,7 +44,10 @@ const keyBytes = 32;
 const nonceBytes = 12;
 const tagBytes = 16;
 
-/** Returns the record with a new active key. */
+/**
+ * Returns the record with a new active key, wrapped by `sealing`. The record's other wrapping keys are marked as
+ * retired.
+ */
 export function withNewKey(
   record: DataKeysRecord | undefined,
   sealing: readonly WrappingKey[],

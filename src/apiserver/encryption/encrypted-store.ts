@@ -1,7 +1,7 @@
 /**
  * The API server's view of the store. Values of encrypted kinds are encrypted before they are proposed, and decrypted
- * lazily on read. The log, snapshots, backups, the value file and etcd clients see only ciphertext, which is identical
- * on all replicas. Other kinds pass through.
+ * on read. For a value that was written encrypted, the log, snapshots, backups, the value file and etcd clients see
+ * only ciphertext, which is identical on all replicas. Other kinds pass through.
  */
 
 import { GenerationalCache } from '../../lib/cache/generational-cache.ts';
@@ -28,7 +28,7 @@ import type { EncryptedKinds } from './encrypted-kinds.ts';
 import type { KeyLearner } from './key-learner.ts';
 import { SealedTransactions } from './sealed-transaction.ts';
 
-/** The size of the cache of decrypted values, which makes a repeated list as cheap as without encryption. */
+/** The size of the cache of decrypted values, which lets repeated reads skip decryption. */
 const openedBudgetBytes = 8 * 1024 * 1024;
 /** The maximum number of attempts for a write that keeps conflicting with a change of the data keys. */
 const maxRaces = 8;
@@ -225,8 +225,8 @@ export class EncryptedStore implements ObjectStore {
 }
 
 /**
- * Whether the item is stored in plaintext or under an old key, so that writing the same value again would change the
- * stored bytes.
+ * Whether the item belongs to an encrypted kind and is not stored as a write would store it, for example because it is
+ * in plaintext or under an old key.
  */
 export function isStale(item: KeyValue | undefined): boolean {
   return item instanceof OpenedItem && item.isStale;

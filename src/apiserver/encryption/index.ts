@@ -33,7 +33,10 @@ export interface EncryptionOptions {
   /** Removes entries of the log up to this index from this master's disk. */
   readonly forgetLog?: ((index: number) => Promise<void>) | undefined;
   readonly keyFiles: WrappingKeyFiles;
-  /** Queries the other masters for their wrapping keys. Absent if there are no other masters. */
+  /**
+   * Queries the other masters for the IDs of their wrapping keys. If absent, a rotation assumes that there are no other
+   * masters.
+   */
   readonly askOthers?: (() => Promise<readonly OtherMaster[]>) | undefined;
   /**
    * The path of a Kubernetes `EncryptionConfiguration`. If absent, only Secrets are encrypted, with the cluster's own
@@ -50,7 +53,10 @@ export interface EncryptionStatus {
   /** False while values are stored in plaintext because a master runs an earlier version. */
   readonly enabled: boolean;
   readonly kinds: readonly KindCount[];
-  /** The data key that encrypts new values. `keys` lists all that are still needed. */
+  /**
+   * The ID of the active data key, or undefined if none has been created. `keys` lists all data keys that have not been
+   * dropped.
+   */
   readonly activeKey: string | undefined;
   readonly keys: readonly { readonly id: string; readonly madeAt: string }[];
   readonly warnings?: readonly string[];
@@ -127,7 +133,8 @@ export class Encryption {
   }
 
   /**
-   * Creates a new data key and returns its id. The leader then re-encrypts all values and drops the old key.
+   * Creates a new data key and returns its id. The leader then re-encrypts the values that use older data keys, and
+   * drops those keys.
    *
    * @throws Error
    */
@@ -180,7 +187,10 @@ export class Encryption {
     return record && exportWarning(record, item && decodeExportedKeys(item.value), lastBackupAt);
   }
 
-  /** Resolves once every request to the KMS plugins for the keys of stored values has succeeded or failed. */
+  /**
+   * Starts following the purge marker (old-forms.ts) and fetching the keys of stored values from the KMS plugins.
+   * Resolves once each of those fetches has succeeded or failed.
+   */
   ready(): Promise<void> {
     const { store, forgetLog, logger } = this.#options;
     if (forgetLog) this.#unfollowNote ??= followOldForms(store, forgetLog, logger);
@@ -195,7 +205,7 @@ export class Encryption {
     this.#unwatch();
   }
 
-  /** Why this master cannot decrypt values with the cluster's own keys, or undefined if it can. */
+  /** Why this master cannot unwrap the active data key. Undefined if it can, or if there is no data key. */
   get problem(): string | undefined {
     try {
       if (this.#ring.record) this.#ring.active();

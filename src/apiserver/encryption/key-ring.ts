@@ -48,7 +48,7 @@ export class KeyRing {
     this.#wrapping = options.readWrappingKeys();
   }
 
-  /** Undefined if nothing has been encrypted yet. */
+  /** Undefined until the first data key has been created. */
   get record(): DataKeysRecord | undefined {
     this.#follow();
     return this.#record;

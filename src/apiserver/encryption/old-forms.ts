@@ -26,7 +26,7 @@ function readNote(store: Pick<ObjectStore, 'get'>): Note | undefined {
   return item && (JSON.parse(Buffer.from(item.value).toString('utf8')) as Note);
 }
 
-/** Whether old forms have already been purged under these rules. */
+/** Whether the marker was written under these rules. Masters may not have finished purging yet. */
 export function isNoted(store: Pick<ObjectStore, 'get'>, rules: string): boolean {
   return readNote(store)?.rules === rules;
 }

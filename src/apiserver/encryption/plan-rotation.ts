@@ -1,7 +1,7 @@
 /**
  * Chooses the wrapping keys of a new data key. Anyone who holds a key that ever wrapped a data key can read every
- * backup that uses that data key, so an old wrapping key should not wrap the new data key. The old wrapping key can be
- * omitted only when every master is known to have its replacement.
+ * backup that uses that data key, so an old wrapping key should not wrap the new data key. However, the file's old keys
+ * that are not retired stay in use until every master is known to list the replacement first.
  */
 import { type DataKeysRecord, withoutRetired } from './data-keys.ts';
 import type { WrappingKey } from './wrapping-keys.ts';

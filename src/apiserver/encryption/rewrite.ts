@@ -11,7 +11,8 @@ import { type EncryptedKinds, prefixOf } from './encrypted-kinds.ts';
 /** The number of objects examined per event loop turn. */
 const pageSize = 200;
 /**
- * The batch size and the pause after each batch: at most 200 writes per second, so that clients are not slowed down.
+ * The batch size and the pause after each batch. They allow at most 200 writes per second, to limit the effect on
+ * clients.
  */
 const batchSize = 20;
 const pauseMs = 100;

@@ -1,7 +1,7 @@
 /**
- * API priority and fairness. Each request matches a FlowSchema, which names a priority level. The request runs if the
- * level has free seats, and otherwise waits in one of the level's queues or is rejected with 429. If a seat is free,
- * the only cost is one scan of the schemas.
+ * API priority and fairness. Each request matches a FlowSchema, which names a priority level. At an exempt level, the
+ * request runs at once. At a limited level, it runs if the level has or can borrow free seats and no other request is
+ * waiting. Otherwise it waits in one of the level's queues or is rejected with 429.
  */
 import { ApiError } from '../../api/status.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -17,7 +17,7 @@ import { dispatched, observeLevels, readsInQueue, rejected, waited, writesInQueu
 import { PriorityLevel, type Waiting } from './priority-level.ts';
 import type { FlowSchema, PriorityLevelConfiguration } from './types.ts';
 
-/** The total number of seats: the sum of kube-apiserver's two in-flight limits (400 and 200). */
+/** The default total number of seats: the sum of kube-apiserver's two default in-flight limits (400 and 200). */
 const defaultSeats = 600;
 /** The longest wait in a queue: a quarter of kube-apiserver's request timeout. */
 const maxWaitMs = 15_000;

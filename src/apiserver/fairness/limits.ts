@@ -1,4 +1,7 @@
-/** Computes each priority level's seats from the configured shares. Pure. */
+/**
+ * Computes the seats and queue settings of each limited priority level from its configuration. Exempt levels get no
+ * entry. Pure.
+ */
 import type { LevelLimits } from './priority-level.ts';
 import type { PriorityLevelConfiguration } from './types.ts';
 

@@ -1,6 +1,7 @@
 /**
- * One priority level: its seats in use, and the queues in which requests wait. The non-empty queue that has received
- * the fewest seats goes next, so flows share seats evenly regardless of their request rate. The class uses no clock.
+ * One priority level: its seats in use, and the queues in which requests wait. The non-empty queue with the lowest
+ * virtual time (`served`) goes next, so queues share seats evenly regardless of their request rate. The class uses no
+ * clock.
  */
 
 import { dealHand } from './shuffle-shard.ts';
@@ -8,7 +9,7 @@ import { dealHand } from './shuffle-shard.ts';
 export interface LevelLimits {
   /** The seats that the level owns. */
   readonly nominalSeats: number;
-  /** How many of its seats other levels may borrow while they are idle. */
+  /** How many of the level's seats other levels may borrow while those seats are idle. */
   readonly lendableSeats: number;
   /** How many seats the level may borrow from others. */
   readonly borrowingLimit: number;
@@ -21,7 +22,7 @@ export interface LevelLimits {
 /** One request that waits. */
 export interface Waiting {
   readonly width: number;
-  /** Called once, when the request may run. */
+  /** Called when the request may run. Not called if the request is dropped from its queue first. */
   start(): void;
 }
 

@@ -5,7 +5,7 @@ import type { Serving } from '../../lib/cluster-protocol/serving.ts';
 const retryAfterSeconds = 1;
 
 /**
- * Returns the signal that ends the watch.
+ * Returns the signal that ends the watch, or undefined if `serving` is undefined.
  *
  * @throws ApiError ServiceUnavailable while the replica may be stale
  */

@@ -1,4 +1,7 @@
-/** An in-process client whose calls pass through the gate like the equivalent REST requests. */
+/**
+ * An in-process client whose calls pass through the gate for auditing and, if the caller is limited, for fairness
+ * queues and watch limits. Batch creates are only audited.
+ */
 
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
 import { resources } from '../../api/types.ts';
@@ -95,8 +98,8 @@ export function gatedClient(client: ApiClient, gate: Gate, caller: GatedCaller):
 }
 
 /**
- * Runs `work` under the gate's fairness queues and auditing. `body` and the result are written to the audit log if its
- * policy includes them.
+ * Runs `work` under the gate's auditing and, for a limited caller, its fairness queues. `body` and the result are
+ * written to the audit log if its policy includes them.
  */
 export async function perform<T>(
   gate: Gate,

@@ -9,9 +9,7 @@ export interface Connection {
 }
 
 export class OpenConnections {
-  /**
-   * For each connection, the oldest credential of each user name. Revoking a newer credential also revokes the oldest.
-   */
+  /** For each connection, the oldest credential of each holder. Revoking a newer credential also revokes the oldest. */
   readonly #used = new Map<Connection, Map<string, Credential>>();
 
   add(connection: Connection, credential: Credential): void {

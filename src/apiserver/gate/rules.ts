@@ -9,7 +9,10 @@ export type AccessRule =
   | 'join-token'
   /** The handler authorizes each object. */
   | 'rbac'
-  /** The handler checks that the caller is the member in question, or an administrator. */
+  /**
+   * The gate admits only nodes, load balancers, masters and administrators. The handler checks that the caller is the
+   * member in question, or an administrator.
+   */
   | 'self'
   | 'node'
   | 'master'

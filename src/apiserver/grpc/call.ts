@@ -65,7 +65,7 @@ export class Call {
     this.#response.off('close', listener);
   }
 
-  /** Sends the warnings that REST would send as `Warning` headers. */
+  /** Adds a `warning` trailer with the warnings that REST would send as `Warning` headers. */
   warn(warnings: unknown): void {
     if (Array.isArray(warnings) && !this.isOver) this.#response.addTrailers({ warning: warnings.join(', ') });
   }
@@ -75,7 +75,10 @@ export class Call {
     await this.writeFrames(frameOf(message));
   }
 
-  /** Writes framed messages. Returns undefined if the client can accept more data immediately. */
+  /**
+   * Writes framed messages. Returns a promise only if the caller must wait for the client to accept more data. Does
+   * nothing if the call is over.
+   */
   writeFrames(frames: Buffer): Promise<void> | undefined {
     if (this.isOver || frames.length === 0) return undefined;
     this.begin();

@@ -22,7 +22,7 @@ interface Asked {
 export class CreateMany {
   readonly #call: Call;
   readonly #create: (message: Uint8Array) => Promise<Uint8Array>;
-  /** The in-flight creates, in arrival order. */
+  /** The creates whose responses have not been written yet, in arrival order. */
   readonly #inFlight: Asked[] = [];
   #inFlightBytes = 0;
   #answersWait = false;
@@ -39,9 +39,11 @@ export class CreateMany {
   }
 
   /**
-   * Resolves when every object has a response, or the client has disconnected. `closing` aborts on server shutdown.
+   * Resolves when the client has ended its stream and every object has a response, or when the client has disconnected.
+   * `closing` aborts on server shutdown.
    *
-   * @throws ApiError
+   * @throws ApiError if the stream cannot be read or the server shuts down, after the accepted objects have their
+   * responses
    */
   async run(closing: AbortSignal): Promise<void> {
     const request = this.#call.body;

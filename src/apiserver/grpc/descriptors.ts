@@ -1,4 +1,7 @@
-/** Builds file descriptors for reflection, identical to those that a compiler generates from the `.proto` files. */
+/**
+ * Builds the file descriptors for reflection. They describe the same messages and services as the published `.proto`
+ * files.
+ */
 import { create } from '@bufbuild/protobuf';
 import {
   type DescriptorProto,

@@ -3,7 +3,10 @@ import { grpcCodes } from '../../api/grpc-codes.ts';
 import { ApiError } from '../../api/status.ts';
 import type { ProtoWriter } from '../../lib/lean-grpc/index.ts';
 
-/** Converts an error that was thrown while reading a message into the ApiError for the client. */
+/**
+ * Returns the ApiError to send to the client. An error that is not an ApiError is assumed to come from an unreadable
+ * request message, and becomes BadRequest.
+ */
 export function toldOf(error: unknown): ApiError {
   return error instanceof ApiError
     ? error

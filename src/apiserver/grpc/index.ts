@@ -1,6 +1,7 @@
 /**
- * Typed gRPC on the API server's port, with methods for the verbs of the built-in kinds (`proto/trimast/api`). Every
- * call runs as the equivalent REST request, so authorization, fairness, auditing and admission are identical.
+ * Typed gRPC on the API server's port, with methods for the verbs of the built-in kinds (`proto/trimast/api`). These
+ * methods go through the same authorization, fairness, auditing and admission as the equivalent REST requests. The
+ * standard reflection and health services are served too.
  */
 import { setMaxListeners } from 'node:events';
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';

@@ -1,4 +1,7 @@
-/** Splits an encoded Kubernetes list into messages that stock gRPC clients accept, without decoding its items. */
+/**
+ * Splits an encoded Kubernetes list between its items, so that the messages fit the default size limit of stock gRPC
+ * clients. The items are not decoded.
+ */
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { maxPageBytes, splitByBytes } from '../../api/grpc-pages.ts';
 

@@ -32,9 +32,9 @@ export interface Method {
   readonly subresource?: string | undefined;
   /** The schema of the object that the client sends. If absent, the client sends `request`. */
   readonly sends?: string | undefined;
-  /** The name of a request message in `trimast.call.v1`. */
+  /** The name of the request message in `trimast.call.v1`. Absent if `sends` is set. */
   readonly request?: string | undefined;
-  /** The name of the response message. */
+  /** The full name of the response message. */
   readonly response: string;
   /** Whether the server streams responses. */
   readonly streams: boolean;

@@ -50,7 +50,10 @@ export async function forwardPort(method: Method, call: Call, upgrade: Upgrade):
   }
 }
 
-/** @throws ApiError from the REST API */
+/**
+ * @throws ApiError if the name or port is invalid, the REST API rejects the request, or the connection closes before
+ * the upgrade
+ */
 async function connect(
   { definition, subresource }: Method,
   { namespace, name, port }: PortStart,

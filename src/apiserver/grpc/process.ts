@@ -20,7 +20,9 @@ import { askForUpgrade, readHead, type Upgrade } from './upgraded.ts';
 
 const channels = { stdin: 0, stdout: 1, stderr: 2, error: 3, resize: 4, close: 255 } as const;
 const protocol = 'v5.channel.k8s.io';
-/** The limit on input that the container has not read yet. Beyond it, reading from the client pauses. */
+/**
+ * The limit on input that is buffered in the WebSocket, waiting to be sent. Beyond it, reading from the client pauses.
+ */
 const maxBufferedBytes = 1024 * 1024;
 const drainPollMs = 20;
 
@@ -62,7 +64,7 @@ function urlOf({ definition, subresource }: Method, start: ProcessStart): string
   return `${resourcePath(definition, start.namespace, start.name, subresource)}?${query}`;
 }
 
-/** @throws ApiError from the REST API */
+/** @throws ApiError if the REST API rejects the request or the WebSocket handshake fails */
 function connect(call: Call, url: string, upgrade: Upgrade): Promise<WebSocket> {
   const [near, far] = duplexPair();
   return new Promise((resolve, reject) => {

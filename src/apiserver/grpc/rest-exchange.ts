@@ -1,7 +1,7 @@
 /**
- * The in-process REST request and response for a gRPC call. The API server handles them like those of a REST client, so
- * authorization, fairness, auditing and metrics are the same. They are not Node.js streams, whose overhead would be a
- * large part of the request's cost.
+ * The in-process REST request and response for a gRPC call, also used to pre-render the dashboard. The API server
+ * handles them like those of a REST client, so authorization, fairness, auditing and metrics are the same. They are not
+ * Node.js streams, whose overhead would be a large part of the request's cost.
  */
 import { EventEmitter } from 'node:events';
 import type { IncomingHttpHeaders, OutgoingHttpHeader } from 'node:http';
@@ -21,7 +21,7 @@ export interface RestRequestOptions {
 
 const nothing = Buffer.alloc(0);
 
-/** Headers that describe the gRPC transport and are not forwarded. */
+/** Headers that describe the original request's transport, body or accepted formats. They are not copied. */
 const notPassedOn = /^(:|te$|accept|content-|grpc-)/;
 
 export class RestRequest {
@@ -108,7 +108,7 @@ export class RestAnswer extends EventEmitter {
     return this.statusCode >= 400;
   }
 
-  /** The buffered body of a failed response, which is a Status. */
+  /** The buffered body of a failed response, usually a Status. */
   get failure(): Buffer {
     return Buffer.concat(this.#failure);
   }

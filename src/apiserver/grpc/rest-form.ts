@@ -47,8 +47,8 @@ export type WriteHeaders = {
 };
 
 /**
- * Rejects invalid or unsupported write headers, because ignoring a header such as `dry-run` could destroy data. The
- * headers of read calls are not checked.
+ * Rejects invalid values of `force` and `dry-run`, and `dry-run` or `zero-fields` on a method that does not support it,
+ * because ignoring such a header could destroy data. The headers of read calls are not checked.
  *
  * @throws ApiError BadRequest
  */

@@ -116,7 +116,7 @@ export class StandardServices {
     await call.write(toBinary(HealthListResponseSchema, create(HealthListResponseSchema, { statuses })));
   }
 
-  /** Streams status changes until the client disconnects. */
+  /** Sends the current status, and then each change until the call ends. */
   async #watch(call: Call): Promise<void> {
     const { service } = fromBinary(HealthCheckRequestSchema, await readMessage(call.body));
     await this.#options.authorize(call, '/readyz');

@@ -39,8 +39,8 @@ export function certificateOf(request: HttpRequest): UserInfo | undefined {
 }
 
 /**
- * Whether a load balancer opened the connection for its `/readyz` checks. Forwarded connections carry the clients' own
- * certificates.
+ * Whether the connection's client certificate is a load balancer's, as on its `/readyz` checks. False until
+ * `certificateOf` has seen a request on the connection. Forwarded connections carry the clients' own certificates.
  */
 export function isLoadBalancer(connection: object): boolean {
   return callers.get(connection)?.user?.groups.includes(identities.loadBalancersGroup) ?? false;

@@ -31,7 +31,10 @@ const nodeNameExtra = 'authentication.kubernetes.io/node-name';
 /** No role limits the members of these groups, so impersonating them requires unconstrained impersonation. */
 const privilegedGroups: readonly string[] = [identities.mastersGroup, identities.peersOrganization];
 
-/** The modes in which the identity can be impersonated, narrowest first. */
+/**
+ * Returns the constrained modes in which the identity can be impersonated, narrowest first. The list is empty if only
+ * unconstrained impersonation applies.
+ */
 export function modesOf(wanted: Wanted, caller: UserInfo): ImpersonationMode[] {
   const isNameOnly = wanted.uid === undefined && wanted.groups.length === 0 && wanted.extra === undefined;
   if (accountOf(wanted.name)) return isNameOnly ? ['serviceaccount'] : [];

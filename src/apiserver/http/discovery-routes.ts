@@ -176,7 +176,7 @@ export function createDiscoveryRoutes(
 interface DiscoveryState {
   readonly generation: number;
   readonly resources: readonly ServedResource[];
-  /** The resources that have a schema. */
+  /** The served resources, except those of the metrics API, which the OpenAPI documents omit. */
   readonly documented: readonly ServedResource[];
   readonly openApi: OpenApi;
   /** Returns the schemas for OpenAPI v2. */

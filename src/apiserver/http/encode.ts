@@ -1,6 +1,6 @@
 /**
- * Encodes objects, lists and watch events. Plain JSON is spliced together from stored bytes, and only the other
- * representations decode objects. Watchers with the same events share a batch's bytes.
+ * Encodes objects, lists and watch events. Plain JSON is spliced together from stored bytes, without decoding the
+ * objects. Watchers that receive the same events as full objects share a batch's bytes.
  */
 
 import {
@@ -40,7 +40,7 @@ export interface EncodeOptions {
 /** The chunk size for writing to the socket or the compressor. */
 const chunkBytes = 128 * 1024;
 
-/** If a list has more items than this, its decoded objects are not cached. */
+/** Objects that are decoded for a list with more items than this are not added to the decode cache. */
 const manyItems = 200;
 
 const metaV1 = 'io.k8s.apimachinery.pkg.apis.meta.v1';
@@ -239,7 +239,7 @@ const eventHeads = {
 };
 const maxLineOverhead = eventHeads.MODIFIED.length + maxResourceVersionBytes + eventEnd.length;
 
-/** Watch options for in-process responses. REST clients cannot set them. */
+/** Options for a watch that is served through the gRPC API. REST clients cannot set them. */
 export interface OwnWatch {
   /** How long an event may be delayed to batch it with later ones. */
   readonly maxDelayMs: number;
@@ -259,7 +259,10 @@ export class EventEncoder {
     this.#includeObject = includeObject;
   }
 
-  /** Encodes a batch as JSON lines or protobuf frames. Watchers with the same events share the bytes. */
+  /**
+   * Encodes a batch as JSON lines or protobuf frames. Watchers that receive the same events as full objects share the
+   * bytes.
+   */
   encode(batch: readonly WatchRecord[], nowMs: number): Buffer {
     const { as, encoding } = this.#representation;
     if (as !== 'object') return this.#encode(batch, nowMs);
@@ -343,8 +346,8 @@ export class EventEncoder {
 }
 
 /**
- * Whether two batches have the same events. Watchers with selectors have separate batch arrays, so contents are
- * compared too.
+ * Whether two batches have the same object events. Watchers with selectors have separate batch arrays, so contents are
+ * compared too. Separate arrays that contain a bookmark or an error never match.
  */
 export function tellsTheSame(one: readonly WatchRecord[], other: readonly WatchRecord[]): boolean {
   if (one === other) return true;

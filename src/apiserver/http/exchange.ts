@@ -21,13 +21,13 @@ import { acceptsGzip, prefersProtobuf } from './negotiate.ts';
 import { Warnings } from './warnings.ts';
 import { WatchGzip } from './watch-gzip.ts';
 
-/** Responses of at least this size are compressed if the client accepts gzip, as in Kubernetes. */
+/** `send` compresses a body of at least this size if the client accepts gzip, as Kubernetes does. */
 const gzipThresholdBytes = 128 * 1024;
 
 /** Lets the next chunk be encoded while a worker thread compresses the previous one. */
 const compressedAheadBytes = 256 * 1024;
 
-/** A client that reads nothing for this long is disconnected. */
+/** A client is disconnected if its streamed response cannot drain for this long. */
 const stalledClientMs = 60_000;
 
 const compress = promisify(gzip);
@@ -58,7 +58,7 @@ export interface LiveChunks {
 export class Exchange {
   readonly request: HttpRequest;
   readonly url: URL;
-  /** The request context. It is replaced if the caller impersonates another user. */
+  /** The request context. It is replaced if the request is audited or the caller impersonates another user. */
   context: RequestContext;
   /** The audit trail, if this request is audited. */
   audit: AuditTrail | undefined;
@@ -118,7 +118,10 @@ export class Exchange {
     return this.send(status, 'application/json', Buffer.from(JSON.stringify(value)), headers);
   }
 
-  /** Sends a small API object (a Status, Scale or review) as protobuf if the client prefers it, otherwise as JSON. */
+  /**
+   * Sends a small API object, such as a Status, Scale or review. It is sent as protobuf if the client prefers that and
+   * the kind has a protobuf form, otherwise as JSON.
+   */
   sendValue(status: number, value: object, headers?: Headers): Promise<void> {
     const bytes = prefersProtobuf(this.header('accept')) ? protobufOf(value as KubernetesObject) : undefined;
     if (!bytes) return this.sendJson(status, value, headers);
@@ -249,7 +252,10 @@ export class Exchange {
     return drained;
   }
 
-  /** Responds with the error's Status. If the headers are already sent, aborts the response instead. */
+  /**
+   * Responds with the error's Status, or with a plain-text 404 for an API group version that is not served. If the
+   * headers are already sent, aborts the response instead.
+   */
   async fail(error: ApiError): Promise<void> {
     if (this.#response.headersSent) {
       this.#response.destroy();

@@ -49,7 +49,7 @@ export interface ResourceHandlerOptions {
 /** A list with more items than this is streamed, and is compressed if the client accepts gzip. */
 const largeListItems = 200;
 
-/** @throws ApiError, before any part of the response is written */
+/** @throws ApiError */
 export async function handleResource(
   options: ResourceHandlerOptions,
   exchange: Exchange,

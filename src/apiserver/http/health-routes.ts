@@ -104,7 +104,7 @@ async function sendMetrics(exchange: Exchange, options: HealthOptions): Promise<
   await exchange.send(200, textContentType, Buffer.from(healthMetrics.text(await Promise.all(results))));
 }
 
-/** Whether the endpoint with these checks would report success. */
+/** Whether all checks pass. A check that throws counts as failed. */
 export async function allPass(checks: HealthChecks): Promise<boolean> {
   const problems = await Promise.all(Object.values(checks).map(run));
   return problems.every((problem) => problem === undefined);

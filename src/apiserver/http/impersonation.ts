@@ -86,7 +86,7 @@ async function refusalOf(
   return undefined;
 }
 
-/** Adds the implicit groups for this kind of user. */
+/** Returns the requested groups plus the implicit ones, such as `system:authenticated`. */
 function groupsOf({ name, groups }: Wanted): string[] {
   const account = accountOf(name);
   const given = account && groups.length === 0 ? serviceAccountUser(account.namespace, account.name).groups : groups;

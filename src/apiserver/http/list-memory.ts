@@ -1,7 +1,7 @@
 /**
- * Limits the memory of lists that must be fully encoded before sending, such as protobuf lists, whose head contains the
- * total length. They share a budget and wait for it in arrival order. A list larger than the budget runs alone. A list
- * counts against the budget for at most ten seconds, so a slow client cannot block other lists for longer.
+ * Limits the memory of large lists that must be fully encoded before sending, such as protobuf lists, whose head
+ * contains the total length. They share a budget and wait for it in arrival order. A list larger than the budget runs
+ * alone. A list counts against the budget for at most ten seconds, so a slow client cannot hold its share for longer.
  */
 import { ApiError } from '../../api/status.ts';
 import { type Clock, systemClock } from '../../lib/clock.ts';

@@ -34,7 +34,10 @@ export interface Representation {
   readonly as: 'object' | 'Table' | 'PartialObjectMetadata';
   /** The version of `meta.k8s.io` for tables and metadata-only objects. */
   readonly metaVersion: 'v1' | 'v1beta1';
-  /** Table rows carry only identifying metadata. Requested with `metadata=short`, a Trimast extension. */
+  /**
+   * If true, the metadata in the rows of a JSON table list is shortened. Clients request this with `metadata=short`, a
+   * Trimast extension.
+   */
   readonly isShort?: boolean;
 }
 
@@ -100,14 +103,14 @@ export function contentTypeOf(representation: Representation): string {
   return contentTypes[representation.encoding];
 }
 
-/** Whether the client accepts gzip. */
+/** Whether the Accept-Encoding header allows gzip. */
 export function acceptsGzip(header: string | undefined): boolean {
   return parseAccept(header).some(({ type }) => type === 'gzip' || type === '*');
 }
 
 /**
- * Whether protobuf is the client's preferred supported encoding. Used for responses that exist in every encoding, such
- * as errors.
+ * Whether protobuf is the client's preferred supported encoding. It is used for small responses, such as errors, that
+ * fall back to JSON.
  */
 export function prefersProtobuf(header: string | undefined): boolean {
   const first = parseAccept(header).find(({ type }) => encodings[type] !== undefined);

@@ -27,8 +27,8 @@ function flag(query: URLSearchParams, name: string): boolean | undefined {
 }
 
 /**
- * Parses a boolean parameter that decides what a write destroys. An unknown value is rejected instead of being read as
- * false.
+ * Parses a boolean parameter of a destructive write, such as `force` or `orphanDependents`. An unknown value is
+ * rejected instead of being read as false.
  *
  * @throws ApiError BadRequest
  */
@@ -64,7 +64,7 @@ export function watchOptions(query: URLSearchParams): WatchRequest {
   };
 }
 
-/** Parses the DELETE options in the query. Options in the body take precedence. */
+/** Parses the DELETE options in the query, except `dryRun`. The caller gives precedence to options in the body. */
 export function deleteQuery(
   query: URLSearchParams,
 ): DeleteRequest & { readonly ignoresReadErrors?: boolean | undefined } {

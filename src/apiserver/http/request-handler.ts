@@ -1,5 +1,6 @@
 /**
- * Handles one request: authentication, impersonation, metrics, auditing and tracing. Every error becomes a response.
+ * Authenticates, audits, measures and traces a request, applies impersonation, and passes it to the router. Dashboard
+ * and registry requests go to their own handlers.
  */
 
 import { randomUUID } from 'node:crypto';
@@ -65,8 +66,8 @@ export class RequestHandler {
       if (info && !(info instanceof ApiError)) this.#observe(exchange, info);
       const { dashboard } = this.#options;
       if (dashboard && url && Dashboard.owns(url.pathname)) return await this.#serveDashboard(dashboard, exchange);
-      // Sandboxes every response to a browser, because nodes and aggregated API servers choose the content type of logs
-      // and OpenAPI documents.
+      // Sandboxes the response if it goes to a browser, because nodes and aggregated API servers choose the content
+      // type of logs and OpenAPI documents.
       if (request.headers['sec-fetch-dest'] !== undefined)
         (response as ServerResponse).setHeader('content-security-policy', sandboxPolicy);
       const caller = await this.#authenticate(request).catch((error: unknown) => {
@@ -102,8 +103,8 @@ export class RequestHandler {
   }
 
   /**
-   * Serves a dashboard request. Requests that identify a user go through priority and fairness and are audited.
-   * Sign-ins are audited too. Static files skip both.
+   * Serves a dashboard request. A request whose caller is identified goes through priority and fairness and is audited.
+   * Other requests are audited unless they are a GET or HEAD, so sign-ins are audited and static files are not.
    */
   async #serveDashboard(dashboard: Dashboard, exchange: Exchange): Promise<void> {
     const { request, response, url, signal } = exchange;
@@ -334,9 +335,9 @@ export class RequestHandler {
   }
 }
 
-/** An already parsed request. */
+/** A request that did not arrive as a REST call, described as if it had. */
 export interface KnownRequest {
-  /** Addresses a single object, with the equivalent REST path. */
+  /** The verb and the single target object, with the equivalent REST path. */
   readonly info: ResourceRequestInfo;
   readonly signal: AbortSignal;
   readonly warn: (message: string) => void;

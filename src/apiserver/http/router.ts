@@ -58,7 +58,7 @@ export interface Upgrade {
   readonly url: URL;
   readonly info: RequestInfo;
   readonly user: UserInfo;
-  /** Awaited after authorization, before a node or another server is contacted. */
+  /** Awaited after authorization, before a pod, a node or another server is contacted. It is not called for watches. */
   readonly starting?: (() => Promise<void> | undefined) | undefined;
 }
 
@@ -71,7 +71,7 @@ export class Router {
   }
 
   /**
-   * Resolves when the response has been sent.
+   * Resolves when the request has been handled.
    *
    * @throws ApiError
    */
@@ -136,7 +136,7 @@ export class Router {
 
   /**
    * Returns the number of priority and fairness seats that a request needs. A list takes one per hundred objects, up to
-   * `maxListSeats`.
+   * `maxListSeats`. Any other request takes one.
    */
   #widthOf(info: RequestInfo, query: URLSearchParams): number {
     if (info.kind !== 'resource' || info.verb !== 'list') return 1;

@@ -1,6 +1,6 @@
 /**
  * Renders table rows with their objects' metadata as JSON text. Clients request the same table repeatedly, so rows are
- * cached briefly, with placeholders for time-dependent cells.
+ * cached, with placeholders for time-dependent cells.
  */
 import type { ResourceDefinition, TimedCell } from '../../api/definition.ts';
 import type { ObjectMeta } from '../../api/generated/types/meta-v1.ts';
@@ -16,7 +16,8 @@ const forgetAfterMs = 30_000;
 export interface RowForm {
   readonly version: MetaVersion;
   /**
-   * Keeps only the identifying metadata. Annotations, labels and managed fields would make up most of a large table.
+   * If true, only the name, namespace, UID, creation time and owner references are kept. Annotations, labels and
+   * managed fields would make up most of a large table.
    */
   readonly isShort: boolean;
 }

@@ -1,6 +1,6 @@
 /**
- * The HTTPS server, with HTTP/2 and HTTP/1.1 on one port, and the lifecycle of its connections. Every request ends with
- * a response or a closed stream, and a client's resources are freed when it disconnects.
+ * The HTTPS server, with HTTP/2 and HTTP/1.1 on one port, and the lifecycle of its connections. It passes requests to
+ * the REST or gRPC handler.
  */
 
 import { readFileSync } from 'node:fs';
@@ -74,7 +74,7 @@ const drainTimeoutMs = 5_000;
 
 export interface ApiServerOptions {
   readonly api: ResourceApi;
-  /** PEM files. The CA verifies client certificates. */
+  /** The paths of the server's PEM files. The CA verifies client certificates. */
   readonly tls: TlsFiles;
   readonly listen: { readonly host: string; readonly port: number };
   /** The host:port that clients use, if it differs from `listen` or `listen` is a wildcard. */
@@ -88,11 +88,14 @@ export interface ApiServerOptions {
   readonly tracer?: Tracer | undefined;
   /** Shared with the master's other listeners. If absent, the server creates its own from `auditor` and `fairness`. */
   readonly gate?: Gate | undefined;
-  /** If absent, nothing is audited. */
+  /** Used only if `gate` is absent. If both are absent, nothing is audited. */
   readonly auditor?: Auditor | undefined;
-  /** If absent, `metrics.k8s.io` requests get a 503. */
+  /**
+   * The source of the built-in `metrics.k8s.io` API. If absent, that API responds with 503, unless an aggregated API
+   * server provides it.
+   */
   readonly metrics?: MetricsSource | undefined;
-  /** If absent, requests are never queued. */
+  /** Used only if `gate` is absent. If both are absent, requests are not queued by priority and fairness. */
   readonly fairness?: Fairness | undefined;
   /** If absent, there are no aggregated API servers. */
   readonly aggregator?: Aggregator | undefined;
@@ -103,7 +106,7 @@ export interface ApiServerOptions {
   readonly lifelinePort?: number | undefined;
   /** The masters to report to load balancers. See src/lib/cluster-protocol/masters-header.ts. */
   readonly masters?: (() => KnownMasters) | undefined;
-  /** The checks of `/readyz`, in addition to the check that this server is not closing. */
+  /** The checks of `/readyz`, in addition to the built-in ones, such as the check that this server is not closing. */
   readonly readiness?: HealthChecks | undefined;
   /** Checks of `/livez` and `/healthz`. */
   readonly liveness?: HealthChecks | undefined;
@@ -167,7 +170,7 @@ class HttpsApiServer implements ApiServer {
   readonly #requests: RequestHandler;
   readonly #calls: GrpcCalls;
   readonly #sessions = new Set<ServerHttp2Session>();
-  /** The new sessions that have not sent a request yet. */
+  /** New sessions that have not sent a request yet, for at most `firstRequestMs`. */
   readonly #fresh = new Set<ServerHttp2Session>();
   readonly #sockets = new Set<TLSSocket>();
   readonly #refusals: RefusalLog;
@@ -295,8 +298,8 @@ class HttpsApiServer implements ApiServer {
     // Open requests continue, and new ones go elsewhere. The connection stays open: after GOAWAY, a client can tell
     // from the stream ID that a racing request was not processed, and retry it. After a reset it could not.
     for (const session of this.#sessions) askToLeave(session);
-    // Closes the health check connections of load balancers and other masters. `trimast lb` and the leader then check
-    // `/readyz` at once, and stop sending clients here.
+    // Closes all connections of load balancers, and the health check connections of other masters. `trimast lb` and the
+    // leader then check `/readyz` at once, and stop sending clients here.
     for (const socket of this.#sockets)
       if (isLoadBalancer(socket) || (this.#checkers.has(socket) && isMaster(socket))) socket.destroySoon();
   }

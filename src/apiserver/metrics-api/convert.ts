@@ -31,7 +31,7 @@ export function nodeMetrics(node: Node, usage: Usage): object | undefined {
   return { kind: 'NodeMetrics', apiVersion, metadata, timestamp: usage.cpu!.time, window, usage: amounts };
 }
 
-/** Returns undefined unless all of the pod's running containers have been measured. */
+/** Returns undefined unless the agent lists at least one container for the pod, and has measured all that it lists. */
 export function podMetrics(pod: Pod, usage: AgentPod): object | undefined {
   const { containers = [] } = usage;
   const measured = containers.map(({ name, ...of }) => ({ name, usage: usageOf(of) }));

@@ -16,7 +16,7 @@ const cacheMs = 10_000;
 const answerTimeoutMs = 10_000;
 /** The limit on concurrent requests to agents. */
 const maxConcurrent = 50;
-/** The size limit for one node's response. */
+/** A node's response is rejected if its Content-Length exceeds this. */
 const maxAnswerBytes = 16 * 1024 * 1024;
 
 export interface Selection {
@@ -42,15 +42,15 @@ export class MetricsSource {
   }
 
   /**
-   * Returns the `NodeMetrics` of the selected nodes.
+   * Returns the `NodeMetrics` of those selected nodes whose usage has been measured.
    *
-   * @throws ApiError BadRequest for an invalid selector
+   * @throws ApiError BadRequest for an invalid selector, NotFound for a missing named node
    */
   async nodes(selection: Selection): Promise<object[]> {
     return this.usageOf(await this.#select<Node>(resources.nodes, selection));
   }
 
-  /** Returns the `NodeMetrics` of those nodes whose agents respond. */
+  /** Returns the `NodeMetrics` of those nodes whose agents respond with CPU and memory usage. */
   async usageOf(nodes: readonly Node[]): Promise<object[]> {
     const summaries = await this.#ask(nodes);
     return nodes.flatMap((node) => {
@@ -60,9 +60,9 @@ export class MetricsSource {
   }
 
   /**
-   * Returns the `PodMetrics` of the selected pods.
+   * Returns the `PodMetrics` of those selected pods whose usage has been measured.
    *
-   * @throws ApiError BadRequest for an invalid selector
+   * @throws ApiError BadRequest for an invalid selector, NotFound for a missing named pod
    */
   async pods(selection: Selection): Promise<object[]> {
     const pods = await this.#select<Pod>(resources.pods, selection);

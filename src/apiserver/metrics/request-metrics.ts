@@ -186,7 +186,7 @@ function seriesOf(api: ResourceApi, info: RequestInfo, dryRun: string): Series {
   const definition = info.kind === 'resource' ? api.definition(info) : undefined;
   // Any client, even an unauthenticated one, can send any dryRun value, so all invalid values share one label value.
   if (dryRun !== '' && dryRun !== 'All') return new Series(labelValues(info, undefined), 'invalid');
-  // Unusual combinations are not cached.
+  // Dry runs and requests without a served kind are not cached.
   if (!definition || info.kind !== 'resource' || dryRun !== '')
     return new Series(labelValues(info, definition), dryRun);
   const { verb, subresource = '' } = info;

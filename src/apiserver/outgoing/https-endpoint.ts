@@ -23,7 +23,7 @@ const passingStatuses: readonly number[] = [429, 500, 504];
 
 export class EndpointError extends Error {
   override readonly name = 'EndpointError';
-  /** Whether the failure is transient, so that a retry may succeed. */
+  /** Whether the failure is a connection reset or a 429, 500 or 504 response, which `review` retries. */
   readonly isPassing: boolean;
 
   constructor(message: string, options?: ErrorOptions & { isPassing?: boolean }) {

@@ -1,6 +1,6 @@
 /**
  * Forwards one HTTP exchange or upgraded connection to another HTTP/1.1 server, over a connection that the caller has
- * opened. The client's credentials and hop-by-hop headers (RFC 9110, 7.6.1) are not forwarded.
+ * opened. The client's identity headers, dashboard cookies and hop-by-hop headers (RFC 9110, 7.6.1) are not forwarded.
  */
 
 import type { IncomingHttpHeaders, IncomingMessage, RequestOptions, ServerResponse } from 'node:http';

@@ -11,7 +11,7 @@ export type Scheme = 'http' | 'https';
 export interface ProxyName {
   readonly scheme: Scheme;
   readonly name: string;
-  /** A port number or name. Empty selects the default port. */
+  /** A port number, or the name of a Service port. It is empty if the request gives no port. */
   readonly port: string;
 }
 
@@ -25,7 +25,10 @@ export function parseProxyName(text: string, what: string): ProxyName {
   return { scheme: scheme === 'https' ? 'https' : 'http', name, port: port! };
 }
 
-/** Unspecified, loopback, link-local, multicast and broadcast addresses. */
+/**
+ * Addresses that are not global unicast: unspecified (for IPv4, all of 0.0.0.0/8), loopback, link-local, multicast and
+ * broadcast.
+ */
 const notGlobalUnicast = new BlockList();
 for (const range of [
   '0.0.0.0/8',
@@ -53,7 +56,12 @@ export function addressNotAllowed(): ApiError {
   return new ApiError('BadRequest', 'address not allowed');
 }
 
-/** @throws ApiError BadRequest for a pod without a global unicast address */
+/**
+ * Returns the pod's address with the requested port. The default is its first container port, or else the scheme's
+ * port.
+ *
+ * @throws ApiError BadRequest for a pod without a global unicast address, or a port that is not an integer
+ */
 export function podAddress(pod: Pod, { scheme, port }: ProxyName): PodAddress {
   const { metadata, spec, status } = pod;
   const ip = status?.podIP;

@@ -1,6 +1,6 @@
 /**
- * Opens TCP connections to pods through the agent on the pod's node, so masters need no route to pod addresses. If the
- * node runs a stock kubelet, or only the pod's address is known, the address is dialled directly.
+ * Opens TCP connections to pods through the agent on the pod's node, so masters need no route to pod addresses. The
+ * address is dialled directly if the node runs a stock kubelet, the Node cannot be read, or only the address is known.
  */
 import type { Duplex } from 'node:stream';
 import type { Node } from '../../api/generated/types/core-v1.ts';
@@ -15,7 +15,7 @@ const tcpProtocol = 'trimast-tcp';
 export interface PodAddress {
   readonly ip: string;
   readonly port: number;
-  /** Absent if the address is not known to belong to a pod in this cluster. */
+  /** Absent if the pod or its node is not known. */
   readonly pod?: { readonly namespace: string; readonly name: string; readonly nodeName: string } | undefined;
 }
 
@@ -23,7 +23,7 @@ export interface PodAddress {
 export type DialPod = (address: PodAddress, signal?: AbortSignal) => Promise<Duplex>;
 
 export function podDialer(agents: AgentClient, findNode: FindNode): DialPod {
-  /** The UIDs of nodes whose server does not support `/connect`. */
+  /** The UIDs of nodes whose server responded to `/connect` with a 404. They are assumed not to support it. */
   const foreign = new Set<string>();
   return async (address, signal) => {
     const { pod, port } = address;

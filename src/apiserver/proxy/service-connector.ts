@@ -1,4 +1,7 @@
-/** Connects to Services for this master's webhooks and aggregated APIs. It needs no route to cluster IPs or pods. */
+/**
+ * Connects to Services for this master's webhooks and aggregated APIs. It dials an endpoint instead of the cluster IP,
+ * usually through the agent on the pod's node. An ExternalName Service is dialled by its external name.
+ */
 import type { Duplex } from 'node:stream';
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
@@ -35,7 +38,7 @@ export function serviceConnector(options: ServiceConnectorOptions): ConnectServi
   return async (service, signal) => (await resolve(service)).connect(signal);
 }
 
-/** Chooses an endpoint at random, without connecting to it. */
+/** Resolves a Service to a random ready endpoint, or to its external name, without connecting to it. */
 export function serviceResolver({ client, dial, random }: ServiceConnectorOptions): ResolveService {
   return async ({ namespace, name, port }) => {
     const any = { resourceVersion: '0' };

@@ -42,9 +42,9 @@ export class AgentClient {
   }
 
   /**
-   * Resolves to the response if its status is 200.
+   * Sends a request, and resolves to the response if its status is 200.
    *
-   * @throws ApiError with the agent's Status otherwise, or ServiceUnavailable if the agent is unreachable
+   * @throws ApiError for any other status (see `readError`), or ServiceUnavailable if the agent is unreachable
    */
   get(endpoint: AgentEndpoint, call: AgentRequest): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {

@@ -5,9 +5,9 @@ import { ApiError } from '../../api/status.ts';
 const defaultContainerAnnotation = 'kubectl.kubernetes.io/default-container';
 
 /**
- * Returns the requested container, else the pod's default, else its only one.
+ * Returns the requested container, else the pod's annotated default, else its only regular container.
  *
- * @throws ApiError `BadRequest` if the container does not exist or the choice is ambiguous
+ * @throws ApiError `BadRequest` if the requested container does not exist or the choice is ambiguous
  */
 export function chooseContainer(pod: Pod, asked: string | undefined): string {
   const podName = pod.metadata?.name ?? '';

@@ -11,7 +11,7 @@ const streams = [
   ['tty', 'tty'],
 ] as const;
 
-/** Returns the query for the kubelet. It omits the container, which is part of the path. */
+/** Returns the query for the kubelet. It omits the container, which exec and attach pass in the path. */
 export function kubeletQuery(subresource: UpgradeSubresource, query: URLSearchParams): URLSearchParams {
   const asked = new URLSearchParams();
   if (subresource === 'portforward') {

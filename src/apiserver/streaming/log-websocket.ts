@@ -31,7 +31,7 @@ export function chooseLogProtocol(request: IncomingMessage): string {
 }
 
 /**
- * Completes the WebSocket handshake with `protocol`, as chosen by {@link chooseLogProtocol}.
+ * Completes the WebSocket handshake with the subprotocol `protocol`, or with none if it is empty.
  *
  * @throws ApiError for an invalid handshake
  */

@@ -1,6 +1,6 @@
 /**
  * The API server's side of pod streams. It finds the agent of the pod's node and relays bytes without parsing them,
- * because the agent terminates the protocols.
+ * because the agent terminates the protocols. The exception is a log over a WebSocket, which this server terminates.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type Duplex, Readable } from 'node:stream';
@@ -24,7 +24,7 @@ const limits = { total: 4_000, perUser: 2_000 };
  */
 const defaultNodeLimits = { total: 2_000, perUser: 500 };
 
-/** The request headers that are forwarded to the agent. The client's credentials are not. */
+/** The headers of an upgrade request that are forwarded to the agent. The client's credentials are not forwarded. */
 const forwardedHeaders = [
   'upgrade',
   'sec-websocket-key',
@@ -186,7 +186,6 @@ function agentPath(kind: string, pod: Pod, container?: string): string {
   return segments.map((segment) => `/${encodeURIComponent(segment)}`).join('');
 }
 
-/** Returns the request's query parameters. */
 function queryOf(request: HttpRequest): URLSearchParams {
   const url = request.url ?? '';
   const mark = url.indexOf('?');

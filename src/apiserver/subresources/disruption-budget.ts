@@ -12,8 +12,9 @@ const violation = "Cannot evict pod as it would violate the pod's disruption bud
 const budgetResource = { group: 'policy', kind: 'poddisruptionbudget' } as const;
 
 /**
- * `free`: no budget applies. `unready`: the pod is not healthy, so it may be evicted without charging the budget,
- * provided that it has not changed since this decision. `charge`: the eviction uses up one of the budget's disruptions.
+ * `free`: no budget applies. `unready`: the pod is not ready, and the budget is either met or has the AlwaysAllow
+ * policy. The pod may then be evicted without charging the budget, provided that it has not changed since this
+ * decision. `charge`: the eviction must use up one of the budget's disruptions.
  */
 export type Verdict =
   | { readonly type: 'free' }

@@ -5,7 +5,10 @@ import { authorize, type NamedTarget, resolve } from '../target.ts';
 import type { RequestContext } from '../types.ts';
 import { deleteAuthorized } from '../verbs/delete.ts';
 
-/** Assigns a new `status` with the condition. The old status object is not modified. */
+/**
+ * Gives the pod a new `status` in which `why` replaces any condition of the same type. The old status object is not
+ * modified.
+ */
 export function tellDisruption(pod: Pod, why: PodCondition): void {
   const conditions = pod.status?.conditions ?? [];
   const before = conditions.find(({ type }) => type === why.type);

@@ -1,6 +1,6 @@
 /**
- * PUT or PATCH of `pods/NAME/ephemeralcontainers`: adds debug containers to a running pod; they are never changed or
- * removed.
+ * PUT or PATCH of `pods/NAME/ephemeralcontainers`: adds debug containers to an existing pod. They cannot be changed or
+ * removed afterwards.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { moveGeneration, sameJson } from '../../api/kinds/strategy.ts';

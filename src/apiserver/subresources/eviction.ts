@@ -1,7 +1,7 @@
 /**
- * POST to `pods/NAME/eviction`: a deletion that a disruption budget may reject. The budget is charged first, with a
- * compare-and-swap. A second write then sets the pod's disruption condition and deletes it. If the eviction fails in
- * between, the disruption controller eventually refunds the budget.
+ * POST to `pods/NAME/eviction`: a deletion that a disruption budget may reject. If a budget must be charged, that
+ * happens first, with a compare-and-swap. A separate write then sets the pod's disruption condition and deletes it. If
+ * the eviction fails in between, the disruption controller eventually refunds the budget.
  */
 
 import type { Pod, PodCondition } from '../../api/generated/types/core-v1.ts';

@@ -33,7 +33,7 @@ interface ReplicaFields {
   readonly status: readonly string[];
   /** Returns the label selector as a string. */
   selector(object: KubernetesObject): string;
-  /** Whether an object without the replicas field is an error at this endpoint. */
+  /** Whether a get of the Scale fails if the object lacks the replicas field. */
   readonly required: boolean;
 }
 
@@ -87,7 +87,7 @@ function viewOf(definition: ResourceDefinition): ObjectView {
   };
 }
 
-/** ReplicationControllers use a plain map, and newer kinds a LabelSelector. */
+/** Formats a selector as text. ReplicationControllers use a plain map, and newer kinds a LabelSelector. */
 function selectorText(selector: LabelSelector | Record<string, string> | undefined): string {
   if (!selector) return '';
   const isObject = 'matchLabels' in selector || 'matchExpressions' in selector;

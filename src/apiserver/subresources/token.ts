@@ -116,7 +116,7 @@ export async function requestToken(
     ...(extended && { warnAfterSeconds: expirationSeconds }),
     ...bound,
   });
-  // Reports the short expiry, so that the client keeps refreshing the token.
+  // For an extended token, reports the requested expiry, so that the client keeps refreshing the token.
   const told = extended ? core.clock.nowMs() + expirationSeconds * 1_000 : issued.expiresMs;
   return {
     ...request,

@@ -1,6 +1,6 @@
 /**
- * Exports requests as spans to an OpenTelemetry collector (OTLP/HTTP, JSON) in batches. Without an endpoint, tracing is
- * off and costs nothing.
+ * Exports requests as spans to an OpenTelemetry collector (OTLP/HTTP, JSON) in batches. Tracing is off unless an
+ * endpoint is configured.
  */
 import { randomBytes } from 'node:crypto';
 import type { Clock } from '../../lib/clock.ts';

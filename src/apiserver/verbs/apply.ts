@@ -78,8 +78,8 @@ export async function applyObject(
 }
 
 /**
- * Returns a function that maps the stored object to the applied one, including its managed fields. That function throws
- * ApiError Conflict.
+ * Returns a function that applies the configuration to the stored object, and returns the result with its managed
+ * fields. That function throws ApiError Conflict if another manager owns a changed field and `force` is not set.
  */
 export function applierOf(
   core: ApiCore,
@@ -109,7 +109,10 @@ export function checkApplyOptions(options: WriteRequestOptions): void {
   checkFieldManager('PatchOptions', options.fieldManager);
 }
 
-/** Decodes the merged object. The configuration was validated earlier, so it has no unknown fields. */
+/**
+ * Decodes the merged object, or the configuration itself for a create. Unknown fields are ignored here, because the
+ * configuration was validated earlier.
+ */
 function decodeMerged(core: ApiCore, definition: ResourceDefinition, value: KubernetesObject): KubernetesObject {
   return decodeValue(core.schemas, definition, { value, duplicates: [] }, { fieldValidation: 'Ignore' });
 }
@@ -118,7 +121,7 @@ export interface Configuration {
   /** The configuration as sent, in the request's API version. */
   readonly configuration: KubernetesObject;
   /**
-   * Reports duplicate fields. It runs after the conflict check.
+   * Reports duplicate fields as the request's `fieldValidation` demands. It runs after the conflict check.
    *
    * @throws ApiError BadRequest with strict field validation
    */

@@ -1,7 +1,7 @@
 /**
- * Creates many objects that differ only in their generated names, such as the pods of a ReplicaSet. A prototype takes
- * the normal create path. If admission would treat all copies alike, they reuse its result and encoding. Otherwise each
- * takes the normal path.
+ * Creates many objects that differ only in their generated names and UIDs, such as the pods of a ReplicaSet. A
+ * prototype takes the normal create path. If admission would treat all copies alike, they reuse its result and
+ * encoding. Otherwise, and in cases such as custom resources, Services and dry runs, each copy takes the normal path.
  */
 import type { ResourceDefinition } from '../../api/definition.ts';
 import { isReason } from '../../api/status.ts';
@@ -84,8 +84,8 @@ interface Stencil {
 }
 
 /**
- * Encodes the prototype as a template for the copies. Returns undefined if its name or uid also appears elsewhere in
- * the object.
+ * Encodes the prototype as a template for the copies. Returns undefined unless its name and uid each appear exactly
+ * once in the encoded object, in that order.
  */
 function stencilOf(prototype: KubernetesObject): Stencil | undefined {
   const text = Buffer.from(encodeForStorage(prototype)).toString();

@@ -1,7 +1,7 @@
 /**
- * Creates many Events from one component with one reason, such as a `Scheduled` for each pod. The first takes the
- * normal create path. If admission would treat the others alike, they reuse its defaults and managed fields, and are
- * only validated.
+ * Creates many Events from one component with one reason, such as a `Scheduled` for each pod. The first Event without
+ * empty fields is the prototype, and takes the normal create path. If admission would treat the others alike, those
+ * without empty fields reuse its defaults and managed fields, and skip admission. The rest take the normal path.
  */
 import { canonicalJson, KnownJson } from '../../api/canonical-json.ts';
 import type { Event } from '../../api/generated/types/core-v1.ts';

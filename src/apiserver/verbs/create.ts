@@ -1,4 +1,4 @@
-/** POST to a collection. */
+/** Creates an object, as for a POST to a collection. Apply, update and the bulk creates use these steps too. */
 
 import type { ResourceDefinition } from '../../api/definition.ts';
 import type { ManagedFieldsEntry } from '../../api/generated/types/meta-v1.ts';
@@ -96,7 +96,10 @@ async function createNamed(
   return insert(core, context, await prepareNew(core, context, definition, target, object, options), object);
 }
 
-/** Runs every step of a create except the write. The object is modified in place into its stored form. */
+/**
+ * Runs the steps of a create from defaulting to validating admission, and returns the admission request. The object is
+ * modified in place. Allocation, the quota charge and the write are left to `insert`.
+ */
 export async function prepareNew(
   core: ApiCore,
   context: RequestContext,
@@ -212,7 +215,8 @@ interface Allocated {
 }
 
 /**
- * Allocates the object's addresses and ports, and returns the completed object.
+ * Plans the allocation of a Service's addresses and ports, and returns the completed object with its encoding and the
+ * transaction part that claims them. Other kinds are only encoded.
  *
  * @throws ApiError if the allocation fails
  */

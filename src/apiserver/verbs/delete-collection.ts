@@ -1,4 +1,4 @@
-/** DELETE of a collection: lists, then deletes one by one, a bounded number at a time. */
+/** DELETE of a collection: lists the objects, then deletes each one separately, with limited concurrency. */
 import { ApiError, isReason } from '../../api/status.ts';
 import { StoreError } from '../../store/types.ts';
 import type { ApiCore } from '../core.ts';
@@ -30,8 +30,8 @@ export async function deleteCollection(
       try {
         await deleteAuthorized(core, context, definition, namespace, name, { ...options, preconditions });
       } catch (error) {
-        // Ignores the error if the listed object was already deleted, or was replaced and the caller set no
-        // preconditions.
+        // Ignores NotFound, because the listed object is already gone. Also ignores a Conflict, which usually means
+        // that the object was replaced, unless the caller set preconditions.
         if (!isReason(error, 'NotFound') && !(isReason(error, 'Conflict') && !options.preconditions))
           throw listed.items.length > 1 && !options.dryRun ? asPartialFailure(error) : error;
       }

@@ -1,4 +1,4 @@
-/** Writes one object of a bulk create that needs no quota charge and no allocation. */
+/** One admitted and encoded object of a bulk create, which needs no quota charge and no allocation. */
 
 import type { ResourceDefinition } from '../../api/definition.ts';
 import type { KubernetesObject } from '../../api/types.ts';
@@ -14,7 +14,7 @@ export interface Prepared {
   readonly definition: ResourceDefinition;
   readonly namespace: string | undefined;
   readonly name: string;
-  /** The namespace as it was when the object was admitted. */
+  /** The stored Namespace as it was when the object was admitted. */
   readonly inside: KeyValue;
   readonly value: Uint8Array;
   /** The decoded value, to cache if a read is likely. */

@@ -1,4 +1,7 @@
-/** PUT of an object, or of a subresource that is a view of the whole object, such as status, finalize or resize. */
+/**
+ * PUT of an object, or of a subresource that is a view of the whole object, such as status, finalize or resize. For
+ * some kinds, a PUT creates a missing object.
+ */
 import type { ResourceDefinition, Strategy } from '../../api/definition.ts';
 import { fieldInvalid, invalid } from '../../api/meta/field-error.ts';
 import { ApiError, isReason } from '../../api/status.ts';
@@ -80,7 +83,7 @@ function versionMissing(definition: ResourceDefinition, name: string): ApiError 
   return invalid(kind, name, [error]);
 }
 
-/** Controls how a write updates the managed fields. */
+/** Describes how a write arrived, for managed fields and admission. */
 export interface Management {
   /** The subresource that received the write, if it changes the parent object (`scale`). */
   readonly through?: string | undefined;
@@ -130,8 +133,8 @@ export async function replaceObject(
       const given = management.through === undefined && subresource === undefined ? requested : undefined;
       return managedFieldsAfterUpdate(core, definition, { old, object, requested: given, writer }) as typeof requested;
     };
-    // For the main resource, ownership is computed before admission adds fields. For a subresource it is computed
-    // later, from the fields that the subresource accepts.
+    // An apply has already computed ownership. For other writes to the main resource, it is computed before admission
+    // adds fields. For a subresource it is computed later, from the fields that the subresource accepts.
     const early = management.applied ? requested : subresource === undefined ? track() : undefined;
     const { view } = management;
     const request = admissionRequest(context, {

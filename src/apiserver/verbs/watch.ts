@@ -1,7 +1,6 @@
 /**
- * Watch of a collection. See Kubernetes API concepts, "Efficient detection of changes" and "Streaming lists".
- *
- * The consumer pulls batches from a bounded queue. If the queue overflows, the watch ends.
+ * Watches a collection or a single object. See Kubernetes API concepts, "Efficient detection of changes" and "Streaming
+ * lists". The consumer pulls batches from a bounded queue. If the queue overflows, the watch ends.
  */
 import { setMaxListeners } from 'node:events';
 import { getHeapStatistics } from 'node:v8';
@@ -44,19 +43,25 @@ export type WatchRecord =
   | {
       readonly type: 'ADDED' | 'MODIFIED' | 'DELETED';
       readonly record: ObjectRecord;
-      /** The object's previous state. It is present only until the selector has been evaluated on it. */
+      /**
+       * The object's previous state. It is set only on queued events of a custom resource whose selector has yet to be
+       * evaluated on the served version.
+       */
       readonly previous?: ObjectRecord | undefined;
     }
   | { readonly type: 'BOOKMARK'; readonly revision: number; readonly initialEventsEnd: boolean }
   | { readonly type: 'ERROR'; readonly error: ApiError };
 
 /**
- * Yields batches in order. It ends after an ERROR, at the timeout, when the context's signal or `until` aborts, when a
- * custom kind's definition changes, or when the consumer is too slow.
+ * Yields batches in order. The stream ends on `close`, after an ERROR, at the timeout, when the context's signal or
+ * `until` aborts, when a custom kind's definition changes, or when the consumer is too slow.
  */
 export interface WatchStream extends AsyncIterable<readonly WatchRecord[]> {
   readonly definition: ResourceDefinition;
-  /** Yields the initial events and the bookmark after them, for a consumer that reads the rest from `live`. */
+  /**
+   * Yields the initial events and, if it was requested, the bookmark after them, for a consumer that reads the rest
+   * from `live`.
+   */
   initial(): AsyncIterable<readonly WatchRecord[]>;
   /** The events after the initial ones, without a promise per batch. Absent if events must be converted first. */
   readonly live?: LiveEvents | undefined;
@@ -78,7 +83,7 @@ export interface LiveEvents {
   onReady(wake: () => void): void;
 }
 
-/** The limit on queued events per consumer. */
+/** The limit on queued events per consumer, except for informers. */
 export const maxQueuedEvents = 10_000;
 /**
  * The limit on queued events for an informer, which a burst of writes can leave far behind. Ending its watch would make
@@ -260,7 +265,10 @@ function untouched(events: readonly StoreEvent[]): readonly WatchRecord[] {
   return lastUntouched.records;
 }
 
-/** Translates store events into watch events for a watcher that sees only matching objects. */
+/**
+ * Translates store events into watch events. With `matches`, an object that starts or stops matching is reported as
+ * ADDED or DELETED.
+ */
 function translate(
   events: readonly StoreEvent[],
   matches: ((object: KubernetesObject) => boolean) | undefined,
@@ -351,7 +359,10 @@ class WatchQueue implements LiveEvents {
     this.#wake?.();
   }
 
-  /** Ends the watch because of a store error. Queued events are still delivered. */
+  /**
+   * Ends the watch because of a store error, with an ERROR event unless the watcher was too slow. Queued events are
+   * still delivered.
+   */
   end(error: StoreError): void {
     if (error.code !== 'slow') {
       const told = fromStoreError(error);

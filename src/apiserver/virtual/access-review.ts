@@ -115,8 +115,8 @@ function attributesOf(review: Review, user: UserInfo): Attributes | undefined {
 }
 
 /**
- * Returns the field selector in string form. Requirements that a string cannot express are dropped, so the review
- * checks broader access than requested.
+ * Returns the field selector in string form. An unparsable raw selector, and requirements that a string cannot express,
+ * are dropped, so the review checks broader access than requested.
  */
 function fieldSelectorOf({ spec }: Review): string | undefined {
   const { rawSelector, requirements } = spec?.resourceAttributes?.fieldSelector ?? {};

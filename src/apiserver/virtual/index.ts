@@ -1,4 +1,7 @@
-/** Virtual resources are never stored: a POST computes and returns the result. */
+/**
+ * Virtual resources accept only POST, and the posted object is not stored. A review returns its result, and a Binding
+ * assigns its pod to a node.
+ */
 import type { ServedResource } from '../../api/discovery/groups.ts';
 import type { GroupVersionResource } from '../../api/types.ts';
 import type { Body } from '../body.ts';

@@ -15,8 +15,10 @@ export function givesKeys({ credentialsFile }: S3Options, env: NodeJS.ProcessEnv
 }
 
 /**
- * Options take precedence over the credentials file and the environment, which take precedence over `known`. @throws
- * BackupError invalid
+ * Options take precedence over the credentials file and the environment, which take precedence over `known`. A CA from
+ * the environment is added to the known CA instead of replacing it.
+ *
+ * @throws BackupError invalid
  */
 export function mergeS3Settings(
   given: S3Options,

@@ -34,7 +34,7 @@ interface Call {
 }
 
 class S3Failure extends BackupError {
-  /** Whether the failure is transient, so that a retry may succeed. */
+  /** Whether the failure may be transient, so that the request is retried. */
   readonly isPassing: boolean;
 
   constructor(isPassing: boolean, ...rest: ConstructorParameters<typeof BackupError>) {
@@ -65,7 +65,10 @@ export class S3Client {
     await this.#ask({ method: 'PUT', key, body, headers: checksum(body) });
   }
 
-  /** Streams an object. If the connection breaks, the download resumes with a range request. */
+  /**
+   * Streams an object. If the connection breaks, the download resumes with a range request, provided that the server
+   * sent an ETag.
+   */
   async get(key: string): Promise<AsyncIterable<Uint8Array>> {
     const first = await this.#send({ method: 'GET', key });
     return this.#readOn(key, first);

@@ -21,7 +21,10 @@ export class TestS3Server {
   brokenReads = 0;
   requests = 0;
   pageSize = 1000;
-  /** More access key IDs with the same secret, and what each may do. `path` is `BUCKET/KEY` or `BUCKET/PREFIX`. */
+  /**
+   * Additional access key IDs with the same secret. Each maps to a function that tells whether it may make a request,
+   * where `path` is `BUCKET/KEY` or `BUCKET/PREFIX`.
+   */
   otherKeys: Record<string, (method: string, path: string) => boolean> = {};
   readonly #server: Server;
 

@@ -22,7 +22,7 @@ import { orMissing, type VolumeBackupContext } from './context.ts';
 import { canHoldVolumes } from './local-volume.ts';
 
 /**
- * Each reconciliation examines all claims, so changes of transfers, claims, volumes and nodes are batched for this
+ * Each reconciliation may examine all claims, so changes of transfers, claims, volumes and nodes are batched for this
  * long.
  */
 const collectMs = 500;

@@ -1,4 +1,7 @@
-/** Decides which backups and trial restores start now, and when the repository is maintained. Pure. */
+/**
+ * Decides which VolumeBackup objects are created, removed or given a new `staleAt`, which backups and trial restores
+ * start, and when the repository is maintained. Pure.
+ */
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import { skipAnnotation, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
@@ -12,8 +15,8 @@ import { hourMs, pastMs, retryMs } from './times.ts';
 export type { Maintenance };
 
 /**
- * The longest wait before a new claim's first backup. Short-lived claims are not worth a backup, and a new claim is
- * still empty.
+ * A new claim's first backup is due after this long, unless the schedule is due sooner. Short-lived claims are not
+ * worth a backup, and a new claim is usually empty.
  */
 const firstBackupMs = hourMs;
 /**
@@ -44,7 +47,7 @@ export interface Start {
 }
 
 export interface BackupPlan {
-  /** The claims that need a VolumeBackup. `remove` holds the VolumeBackups that are no longer needed. */
+  /** The protected claims that have a local volume but no VolumeBackup yet. */
   readonly create: PersistentVolumeClaim[];
   readonly remove: VolumeBackup[];
   readonly staleAt: { readonly backup: VolumeBackup; readonly at: string }[];
@@ -121,7 +124,10 @@ export function readSchedule(text: string): Schedule | string {
 const after = (schedule: Schedule, ms: number) => (Number.isFinite(ms) ? nextDueMs(schedule, ms, 0) : ms);
 const isReady = ({ metadata, status }: VolumeBackupPolicy) => status?.readyGeneration === metadata?.generation;
 
-/** Whether the claim is backed up. Skipped claims and ephemeral claims, which are deleted with their pod, are not. */
+/**
+ * Whether the claim is eligible for backups. Skipped claims and ephemeral claims, which are deleted with their pod, are
+ * not.
+ */
 export function isProtected({ metadata }: PersistentVolumeClaim): boolean {
   const isEphemeral = metadata?.ownerReferences?.some(({ kind, controller }) => kind === 'Pod' && controller);
   return !isEphemeral && metadata?.annotations?.[skipAnnotation] !== 'true';
@@ -135,7 +141,7 @@ function scheduledAtMs(
   nowMs: number,
 ): number {
   const lastMs = pastMs(backup.status?.lastSuccessAt, nowMs);
-  // A new repository makes the claim due at once.
+  // The claim is due at once if its last backup is lost or is in another repository.
   if (lastMs > 0) return isInRepository(backup, policy) ? after(schedule, lastMs) : lastMs;
   const createdMs = pastMs(claim.metadata?.creationTimestamp, nowMs);
   const firstMs = Math.min(after(schedule, createdMs), createdMs + firstBackupMs);

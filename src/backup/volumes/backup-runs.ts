@@ -139,7 +139,10 @@ export async function runMaintenance(
   await patchStatus('policies', policy, statusAfterMaintenance(policy, node, order, report, nowText(context)));
 }
 
-/** @throws Error when the job fails, or its node stays unreachable */
+/**
+ * Starts the job and polls it until it ends.
+ * @throws Error if the job fails, its request cannot be built, its node stays unreachable, or `signal` aborts
+ */
 async function follow<T extends JobType>(
   { call, clock, signal }: VolumeBackupContext,
   node: string,

@@ -225,7 +225,7 @@ export async function readSnapshots(options: ResticOptions): Promise<ResticSnaps
 /** The backups that a restore can choose from, and restic's warnings about unreadable snapshots. */
 export interface Restorable {
   readonly backups: StoredVolume[];
-  /** Data without a readable record, newest first. It may be incomplete, so a restore needs `allowDamaged`. */
+  /** The data in `Catalog.unrecorded`, newest first. It may be incomplete, so a restore needs `allowDamaged`. */
   readonly unrecorded: StoredVolume[];
   readonly warnings: string[];
 }

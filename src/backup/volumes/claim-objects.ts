@@ -11,7 +11,9 @@ export interface ClaimObjects {
   readonly volume?: PersistentVolume | undefined;
 }
 
-/** The cluster sets these annotations during binding and provisioning. They would describe the lost volume. */
+/**
+ * Matches the annotation prefixes that binding and provisioning use. Such annotations would describe the lost volume.
+ */
 const ofBinding = /^(pv\.kubernetes\.io|volume(\.beta)?\.kubernetes\.io|volume\.trimast\.io)\//;
 
 function metadataOf({ metadata }: TypedObject) {

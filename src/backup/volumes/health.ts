@@ -1,4 +1,4 @@
-/** Failed and stale volume backups, for `trimast status` and for metrics. */
+/** Reports the health of volume backups and of their repository, for `trimast status` and for metrics. */
 import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import { isStale, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
@@ -34,14 +34,14 @@ export interface VolumeBackupHealth {
   readonly to: string;
   readonly schedule: string;
   readonly claims: number;
-  /** The number of claims whose last successful backup is in the current repository. */
+  /** The number of claims whose last successful backup is in the current repository and is not known to be lost. */
   readonly backedUp: number;
   readonly problems: readonly string[];
   /** Informational messages that are not failures. */
   readonly notes?: readonly string[];
-  /** When a part of the repository's data was last read without an error. */
+  /** When a check last read part or all of the repository's data and found no damage. */
   readonly checkedAt?: string | undefined;
-  /** When the trial restore of any claim last succeeded. */
+  /** The time of the latest successful trial restore among the claims that `backedUp` counts. */
   readonly verifiedAt?: string | undefined;
 }
 

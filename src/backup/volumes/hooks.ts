@@ -29,7 +29,10 @@ export interface Hook {
   readonly timeoutMs: number;
 }
 
-/** Returns the hooks of the pods' running containers. @throws Error for an invalid hook */
+/**
+ * Returns the hooks of the pods' running containers.
+ * @throws Error if a hook is invalid, or if more than `maxHooks` containers have hooks
+ */
 export function hooksOf(pods: readonly Pod[]): Hook[] {
   const hooks = pods.flatMap((pod) => declaredHooks(pod, (container) => isRunning(pod, container)));
   if (hooks.length > maxHooks)

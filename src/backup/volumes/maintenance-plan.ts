@@ -161,8 +161,8 @@ export function maintenanceOrder(
 }
 
 /**
- * Returns each claim's newest backup, plus backups that were found missing. Missing backups stay expected until an
- * administrator runs `enable` again.
+ * Returns the backups that the repository must hold: each idle claim's newest backup from the current term, and backups
+ * that were found missing. Missing backups stay expected until an administrator runs `enable` again.
  */
 function expectedSnapshots(policy: VolumeBackupPolicy, backups: readonly VolumeBackup[]): string[] {
   const { term, checkedRequest, missingSnapshots = [] } = policy.status ?? {};

@@ -37,7 +37,7 @@ export interface OwnershipRequest {
   readonly takeOver: boolean;
   /** The cluster wrote to this repository under a version that recorded no owner. */
   readonly wasWriting: boolean;
-  /** The UIDs of some of the cluster's claims. */
+  /** The UIDs of the claims that have a VolumeBackup, up to `maxClaimsInOrder`. */
   readonly claims: readonly string[];
 }
 

@@ -88,7 +88,8 @@ export interface MoveGroup {
 /**
  * Plans the moves. Claims that share a pod form one group.
  *
- * @throws Error if a claim has no local volume, no target exists, or a pod would get volumes on two nodes; NoFitError
+ * @throws NoFitError if a group does not fit on its target, or on any candidate
+ * @throws Error if a claim has no local volume, no target exists, or a pod would get volumes on two nodes
  */
 export function planMoves(cluster: ClusterVolumes, wanted: readonly string[], to: string | undefined): MoveGroup[] {
   const volumes = localVolumes(cluster);

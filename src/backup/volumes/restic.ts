@@ -1,4 +1,4 @@
-/** Runs restic 0.14 or later. Credentials go through its environment, and are removed from what it prints. */
+/** Runs restic 0.14 or later. Credentials go through its environment, and are removed from its error output. */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
@@ -14,7 +14,8 @@ const maxLineLength = 300;
 /** After SIGINT, restic has this long to remove its lock. */
 const killAfterMs = 10_000;
 /**
- * The timeout for commands that move no volume data. Newer restic versions retry an unreachable server for 15 minutes.
+ * The timeout for quick commands, such as listing snapshots. Newer restic versions retry an unreachable server for 15
+ * minutes.
  */
 export const shortTimeoutMs = 3 * 60_000;
 const damagedIndex = /<index\/.*invalid data/;
@@ -31,7 +32,10 @@ export interface ResticOptions {
   readonly within?: readonly string[] | undefined;
   /** Receives each line of standard output, which is then not returned. */
   readonly onLine?: ((line: string) => void) | undefined;
-  /** Receives each line of standard error, with credentials removed. A thrown error has only the last lines. */
+  /**
+   * Receives each line of standard error that `errorText` keeps, with credentials removed. A thrown error has only the
+   * last lines.
+   */
   readonly onError?: ((text: string) => void) | undefined;
   /** Reads everything from the repository. The cache would hide damage to indexes, snapshots and directories. */
   readonly bypassesCache?: boolean | undefined;

@@ -17,7 +17,7 @@ export interface RestorePlacement {
 
 /**
  * If the user named a node, it is used even if a pod does not fit there, so that the data can always be restored.
- * @throws Error
+ * @throws Error if a volume needs a new node and there is no candidate
  */
 export function placeRestores(
   wanted: readonly RestoredVolume[],

@@ -7,9 +7,11 @@ import { type ClusterVolumes, localVolumes } from './placement.ts';
 import { placeRestores } from './restore-placement.ts';
 
 export interface RestoreRequest {
-  /** Undefined selects all claims that exist in the cluster. */
+  /**
+   * If undefined, the restore covers every namespace, but uses only the backups of claims that exist in the cluster.
+   */
   readonly namespace: string | undefined;
-  /** Empty selects all claims of the namespace. */
+  /** If empty, the restore considers every claim in scope that has a backup or a local volume. */
   readonly claims: readonly string[];
   readonly snapshot?: string | undefined;
   /** The `namespace/name` of another claim to restore into. */
@@ -34,7 +36,10 @@ export interface PlannedRestore {
 
 export interface RestorePlan {
   readonly restores: readonly PlannedRestore[];
-  /** Messages about omitted claims, with the reasons. */
+  /**
+   * Messages for the user: why claims are left out, and warnings about volumes or pods that do not fit on the requested
+   * node.
+   */
   readonly notes: readonly string[];
   /** The claims that are left out because they fit on no node. */
   readonly unplaced?: readonly string[];
@@ -48,7 +53,10 @@ function withId(backups: readonly StoredVolume[], prefix: string): StoredVolume[
   return current.length > 0 ? current : backups.filter(({ originalId }) => originalId?.startsWith(prefix));
 }
 
-/** `stored` is newest first. @throws Error */
+/**
+ * `stored` is newest first.
+ * @throws Error if a named claim has no matching backup, or if a volume needs a new node and there is no candidate
+ */
 export function planRestores(
   request: RestoreRequest,
   stored: readonly StoredVolume[],
@@ -91,9 +99,9 @@ export function planRestores(
 }
 
 /**
- * Whether the backup has less than half the data of a backup of an earlier claim with that name. A claim that is
- * recreated after a loss is soon backed up nearly empty. `sizes` holds the data sizes of unverified backups, by ID. A
- * rival of unknown size counts as larger.
+ * Whether the backup has a record and less than half the data of a backup of an earlier claim with that name. A claim
+ * that is recreated after a loss is soon backed up nearly empty. `sizes` holds the data sizes of unverified backups, by
+ * ID. A rival of unknown size counts as larger.
  */
 export function looksEmptied(
   { backup, rivals = [] }: Pick<PlannedRestore, 'backup' | 'rivals'>,
@@ -110,7 +118,10 @@ export function looksEmptied(
  */
 const emptied = { factor: 10, leastBytes: 2 ** 20, emptyBytes: 4096, recentBackups: 2 };
 
-/** Returns a much larger backup of the same claim, which suggests that the claim was emptied. */
+/**
+ * Returns a backup of the same claim that has far more data, or any data if this backup has none. That suggests that
+ * the claim was emptied. Backups without a record are not compared.
+ */
 export function fullerBackup({ uid, record }: StoredVolume, stored: readonly StoredVolume[]): StoredVolume | undefined {
   if (!record) return undefined;
   const leastBytes = Math.max(record.dataBytes * emptied.factor, emptied.leastBytes);

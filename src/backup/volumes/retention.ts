@@ -1,4 +1,4 @@
-/** Decides which backups have expired. Pure. */
+/** Decides which snapshots maintenance removes, and which vanished backups count as lost. Pure. */
 import type { Retention } from '../../api/volume-backups/types.ts';
 import { isFromFuture } from '../../lib/clock.ts';
 import type { Catalog, Orphan, StoredVolume } from './catalog.ts';
@@ -42,7 +42,7 @@ export function expiredBackups<T extends Dated = StoredVolume>(
 }
 
 export interface ExpiryRules {
-  /** The identity of the repository's owner. */
+  /** The identity of the cluster that runs the maintenance. Backups expire only if it owns the repository. */
   readonly cluster: string;
   /** If absent, no backup expires. */
   readonly keep?: Retention | undefined;

@@ -1,7 +1,7 @@
 /**
  * Records a warning Event when a claim's snapshot may not fit, before a backup fails for that reason. A new or expanded
- * claim takes space from its neighbors, so all claims on its node are checked. An unresponsive node is not retried,
- * since failed backups show in the status anyway.
+ * claim takes space from its neighbors, so the check covers every claim on its node that is backed up from a snapshot.
+ * An unresponsive node is not retried, since failed backups show in the status anyway.
  */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

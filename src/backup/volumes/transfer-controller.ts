@@ -1,5 +1,6 @@
 /**
- * Runs each VolumeTransfer through `transfer-steps.ts`. Steps delete data, so they read from the API, not from caches.
+ * Runs each VolumeTransfer through `transfer-steps.ts`. Steps delete data, so the facts that they get are read from the
+ * API, not from caches.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';

@@ -18,7 +18,7 @@ export interface TransferFacts {
   /** The volume that the claim names. */
   readonly volume: PersistentVolume | undefined;
   readonly storageClass: StorageClass | undefined;
-  /** The scheduled pods that use the claim. */
+  /** The scheduled, unfinished pods that use the claim. Empty in the Copying phase, in which pods are not listed. */
   readonly pods: readonly Pod[];
   readonly node: (name: string) => Node | undefined;
 }

@@ -4,8 +4,9 @@
  *   Stopping → Copying → Rebinding → Cleaning → Succeeded
  *       └─────────┴────→ Undoing → Failed
  *
- * Until Rebinding the claim has its old volume, and the new one is invisible. From then on there is no way back. The
- * source of a move is deleted last, and a restore never deletes the claim's old data.
+ * A transfer can also end as Skipped or Failed before Stopping, and a move fails in Cleaning if its copy is gone. Until
+ * Rebinding the claim has its old volume, and the new one is invisible. From then on there is no way back. The source
+ * of a move is deleted last, and a restore never deletes the claim's old data.
  */
 import { randomUUID } from 'node:crypto';
 import type { PersistentVolume } from '../../api/generated/types/core-v1.ts';
@@ -22,7 +23,10 @@ import { capacityOf, obstacleOf, replacementOf, type TransferFacts } from './tra
 
 const maxCopyAttempts = 3;
 
-/** Returns the status fields that change. @throws Error while the step has to wait; it is then retried */
+/**
+ * Returns the status fields that change. A step runs again until it sets another phase. If it throws, the error becomes
+ * the status message.
+ */
 type Step = (context: VolumeBackupContext, facts: TransferFacts) => Promise<TransferStatus>;
 
 const undo = (cause: string): TransferStatus => ({ phase: 'Undoing', cause, message: cause });
@@ -170,8 +174,8 @@ const rollBack: Step = async (context, facts) => {
   if (!canHoldVolumes(facts.node(spec.node))) return failed;
   const exists = async (node: string, volumeId: string): Promise<boolean> =>
     facts.node(node) !== undefined && (await ask(context, node, { type: 'inspect', volumeId })).exists;
-  // Keeps the copy if there is no source volume. A restored cluster state can revive a transfer that had finished, and
-  // its volume may then be the only copy.
+  // Keeps a finished copy, unless this is a move whose source volume still exists. A restored cluster state can revive
+  // a transfer that had finished, and its volume may then be the only copy.
   const hasSource = !spec.restore && (await exists(source!.node, source!.volumeId));
   if (!hasSource && (await exists(spec.node, metadata!.uid!))) {
     const kept = `The finished copy stays on node "${spec.node}": see "trimast volume list" and "trimast volume adopt"`;

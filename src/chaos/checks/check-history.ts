@@ -11,7 +11,7 @@ export interface CheckResult {
   readonly ok: boolean;
   /** A summary of what was checked, or of the failure. */
   readonly detail: string;
-  /** The first few findings, as readable text. */
+  /** The findings, as readable text. Most checks keep only the first few. */
   readonly findings: readonly string[];
 }
 

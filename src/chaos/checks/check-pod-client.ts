@@ -4,7 +4,7 @@ import type { PodConnection } from '../pod-client.ts';
 import type { FaultKind } from '../types.ts';
 import type { CheckResult } from './check-history.ts';
 
-/** After a master is lost, no node may send pods to it for longer than this. */
+/** The time that nodes get to stop routing pods' connections to a master that is lost. */
 export const withdrawalLimitMs = 5_000;
 /** A connection that starts up to this long before a fault can still fail because of it. */
 const inFlightMs = 1_000;

@@ -1,4 +1,7 @@
-/** Runs the chaos workload through the etcd v3 API, under a dedicated key prefix, with clients on every master. */
+/**
+ * Runs the chaos workload through the etcd v3 API, under a dedicated key prefix, with clients spread over the given
+ * endpoints.
+ */
 import { clientCredentials, type TlsFiles } from '../../lib/grpc/service.ts';
 import type { StoreAccess } from '../types.ts';
 import { EtcdStore } from './etcd-store.ts';

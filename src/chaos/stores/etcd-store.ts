@@ -1,6 +1,7 @@
 /**
- * Implements registers on the etcd v3 API. Each register is two keys that are always written and read in one
- * transaction, so a partially applied transaction appears as a value that no client wrote.
+ * Implements registers on the etcd v3 API. Each register is two keys that `perform` writes and reads in one
+ * transaction, so a partially applied transaction appears as a value that no client wrote. Lists and watches cover only
+ * the first key.
  */
 
 import type { MessageInitShape } from '@bufbuild/protobuf';

@@ -1,6 +1,6 @@
 /**
- * Runs the chaos workload through the Kubernetes API, in a dedicated namespace, with clients on the load balancer and
- * on every master.
+ * Runs the chaos workload through the Kubernetes API, in a dedicated namespace, with clients spread over the given
+ * endpoints.
  */
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';

@@ -18,7 +18,7 @@ import {
 } from '../types.ts';
 import { paddingFor } from './padding.ts';
 
-/** The timeout of each request. A shorter timeout leaves more operations with an unknown outcome. */
+/** The timeout of each request other than a watch. A shorter timeout leaves more operations with an unknown outcome. */
 const callTimeoutMs = 3_000;
 const mergePatch = 'application/merge-patch+json';
 

@@ -109,7 +109,8 @@ export class ObjectLog {
           if (event.type !== 'BOOKMARK') this.#recordChange(kind, master, from, event.type === 'DELETED', event.object);
         }
       } catch (error) {
-        // The master is down or starting. The others report changes meanwhile, and `take` detects missed changes.
+        // The usual cause is a master that is down or starting. The others report changes meanwhile, and `take` fails
+        // if the log does not catch up.
         if (signal.aborted) return;
         if (!(error instanceof Error)) throw error;
       }

@@ -20,11 +20,16 @@ export const watchedKinds = [
   resources.jobs,
   resources.cronJobs,
 ];
-/** The names of the workloads. A deleted workload is recreated under the same name. */
+/**
+ * The names of the workloads other than Jobs, which are numbered. A deleted workload is recreated under the same name.
+ */
 const names = { deployments: ['web', 'api', 'shop'], statefulSets: ['db', 'queue'], cronJobs: ['tick'] } as const;
 const keptJobs = 6;
 const mostReplicas = 6;
-/** The limit of concurrent requests. It is above 1, so that a request to a dead master does not block the others. */
+/**
+ * The maximum number of changes in progress at once. It is above 1, so that a request to a dead master does not block
+ * the others.
+ */
 const mostPending = 4;
 
 export class RestlessClient {

@@ -1,4 +1,4 @@
-/** Certificates for a machine's new address. */
+/** Reissues a master's certificates for the new address of its machine. */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { BlockList, isIPv6 } from 'node:net';
@@ -21,7 +21,7 @@ export function coversAddress({ certFile }: PairFiles, address: string): boolean
 /**
  * Reissues a certificate with the master's CA key, unless it is already valid for the new address. The former address
  * is dropped, since another host may get it.
- * @throws CliError
+ * @throws CliError if the master has no CA key, or the files cannot be replaced in time
  */
 export async function reissue(master: MasterConfig, files: PairFiles, { from, to }: Move): Promise<void> {
   if (coversAddress(files, to)) return;

@@ -17,7 +17,10 @@ export interface Move {
 type MasterAddresses = Pick<MasterConfig, 'memberId' | 'members' | 'listen'>;
 type AgentAddresses = Pick<AgentConfig, 'address' | 'masters' | 'imageRegistries'>;
 
-/** The machine's IP addresses according to its configuration, without duplicates. */
+/**
+ * Returns the hosts of the master's own Raft address and of the agent's address, without duplicates. Host names are
+ * left out.
+ */
 export function configuredAddresses(master: MasterAddresses | undefined, agent: AgentAddresses | undefined): string[] {
   const self = master?.members.find(({ id }) => id === master.memberId);
   const hosts = [self ? splitAddress(self.raftAddress).host : '', agent?.address ?? ''];

@@ -17,7 +17,10 @@ export function withLastApplied(manifest: Manifest): Manifest {
   return annotated({ ...others, [lastAppliedAnnotation]: `${goJson(annotated(others))}\n` });
 }
 
-/** Returns undefined if the object was never applied. @throws CliError */
+/**
+ * Returns the parsed last-applied annotation, or undefined if the object has none.
+ * @throws CliError if the annotation is not JSON
+ */
 export function lastApplied({ metadata }: TypedObject): unknown {
   const text = metadata?.annotations?.[lastAppliedAnnotation];
   try {

@@ -4,7 +4,7 @@ import type { DiscoveredResource } from '../../client/discovery.ts';
 import { renderTable } from '../render-table.ts';
 import { typeName } from './results.ts';
 
-/** The fields of a `meta.k8s.io/v1` Table that are printed. */
+/** The fields of a `meta.k8s.io/v1` Table that the CLI uses. */
 export interface Table {
   readonly metadata?: { readonly continue?: string };
   readonly columnDefinitions: readonly { readonly name: string; readonly format?: string; readonly priority: number }[];

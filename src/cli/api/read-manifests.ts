@@ -40,7 +40,9 @@ export function readManifests(
   return manifests;
 }
 
-/** @throws CliError with the location of the error */
+/**
+ * @throws CliError that names `source`, if the text cannot be parsed or an object lacks `apiVersion`, `kind` or a name
+ */
 export function parseManifests(text: string, source: string): Manifest[] {
   let values: (Manifest & { items?: Manifest[] })[];
   try {
@@ -87,7 +89,10 @@ function readText(file: string, source: string): string {
   }
 }
 
-/** Returns the manifest with its target namespace. For a cluster-scoped kind, the namespace is removed. */
+/**
+ * Returns the manifest with `namespace` as its namespace. If that is undefined, as for a cluster-scoped kind, the
+ * manifest's own namespace is removed.
+ */
 export function placedIn(namespace: string | undefined, manifest: Manifest): Manifest {
   const { namespace: _, ...metadata } = manifest.metadata;
   return { ...manifest, metadata: { ...metadata, ...(namespace && { namespace }) } };

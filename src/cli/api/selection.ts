@@ -1,4 +1,4 @@
-/** Resolves the arguments of `get`, `delete` and `scale` to objects, by kubectl's rules. */
+/** Resolves the arguments of commands such as `get`, `delete` and `scale` to objects, by kubectl's rules. */
 import type { TypedObject } from '../../api/types.ts';
 import type { DiscoveredResource } from '../../client/discovery.ts';
 import { usageError } from '../usage-error.ts';

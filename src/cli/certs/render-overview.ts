@@ -11,8 +11,8 @@ const dayMs = 86_400_000;
 /** A certificate is overdue when less than this share of its lifetime remains. Masters renew long before that. */
 const lateShare = 1 / 6;
 /**
- * The maximum number of rows for members that have not reported their certificates. One process may simulate thousands
- * of nodes, which report only on changes.
+ * How many members that have not reported their certificates are listed by name. One process may simulate thousands of
+ * nodes, which report only on changes.
  */
 const shownSilent = 5;
 

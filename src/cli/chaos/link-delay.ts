@@ -10,7 +10,10 @@ import { run, tryRun } from '../host/run.ts';
 import { buildTool } from './native-tool.ts';
 
 export interface LinkDelayOptions {
-  /** Such as `/run/netns/NAME` or `/proc/PID/ns/net`. One interface per namespace can be delayed at a time. */
+  /**
+   * The path of the network namespace, such as `/run/netns/NAME` or `/proc/PID/ns/net`. One interface per namespace can
+   * be delayed at a time.
+   */
   readonly namespacePath: string;
   readonly device: string;
   readonly delayMs: number;

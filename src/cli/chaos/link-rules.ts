@@ -6,7 +6,7 @@ const table = 'inet trimast_chaos';
 
 export interface DroppedSource {
   readonly address: string;
-  /** Default: 100. */
+  /** The percentage of packets that are dropped. Default: 100. */
   readonly lossPercent?: number | undefined;
   /** Only IP packets larger than this are dropped. */
   readonly mtuBytes?: number | undefined;

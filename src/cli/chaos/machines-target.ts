@@ -1,6 +1,6 @@
 /**
- * The masters of a multi-host cluster as a chaos target. The only available fault is a restart, which is requested only
- * while all masters are healthy. The operator injects any other fault on the hosts.
+ * The masters of a multi-host cluster as a chaos target. The only available faults are `restart` and `rolling-restart`,
+ * and a master is restarted only while all masters are healthy. The operator injects any other fault on the hosts.
  */
 import { setTimeout } from 'node:timers/promises';
 import type { ChaosTarget, FaultKind, MasterState } from '../../chaos/types.ts';

@@ -1,6 +1,6 @@
 /**
- * Builds the small C programs for faults that neither Linux nor Node.js provides. They are compiled once per cluster
- * directory with the host's compiler.
+ * Builds the small C programs for faults that neither Linux nor Node.js provides. They are compiled with the host's
+ * compiler, and reused until their source changes.
  */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';

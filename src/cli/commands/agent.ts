@@ -1,4 +1,7 @@
-/** `trimast agent --config F`: runs a node's agent until SIGTERM. Pods keep running when it stops. */
+/**
+ * `trimast agent --config F`: runs a node's agent until SIGTERM, SIGINT or a restart request. Pods keep running when it
+ * stops.
+ */
 
 import { checkNextStart } from '../../lib/config/check-next-start.ts';
 import { refuseEmptyFiles } from '../../lib/fs/empty-file.ts';

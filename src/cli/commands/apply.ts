@@ -30,7 +30,7 @@ export async function apply(options: ApplyOptions): Promise<void> {
   const manifests = readManifests(options.filename, options.recursive);
   await withSession(options, async (session) => {
     const failures = new Failures();
-    // Applies in file order, so that a namespace is created before its objects.
+    // Applies in file order, so that a namespace that is listed first is created before its objects.
     for (const manifest of manifests) {
       await failures.attempt(async () => {
         const location = await session.locate(manifest);

@@ -78,7 +78,10 @@ function accessTo(place: string, options: PlaceOptions): S3Options {
   return s3OptionsFor(place, options, usesMaster ? withLocalCopy(loadMasterConfig(masterConfig)).backup : undefined);
 }
 
-/** Returns the backup location of the cluster. It also works after `down --purge`, which keeps the backups. */
+/**
+ * Returns the cluster's backup schedule and default backup directory. After `down --purge`, which keeps the backups, it
+ * returns only the directory.
+ */
 function whereBackupsWere(options: PlaceOptions): Pick<ReachedCluster, 'backup' | 'backupsDir'> {
   const paths = clusterPaths(options);
   const isGone = options.kubeconfig === undefined && !clusterExists(paths) && existsSync(paths.backupsDir);

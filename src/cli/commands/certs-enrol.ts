@@ -31,7 +31,10 @@ export async function certsEnrol(master: string, options: EnrolOptions): Promise
   );
 }
 
-/** Replaces the node's certificate with one for the addresses in `config`. @throws CliError */
+/**
+ * Replaces the node's certificate and key with a new pair for the addresses in `config`, and adds the CAs that the
+ * master sends to the node's CA file.
+ */
 export async function enrolNode(config: AgentConfig, master: string, token: string): Promise<void> {
   const { nodeName, address, moreAddresses = [], tls } = config;
   const contact = await contactMaster(parseTarget(master), token);

@@ -1,6 +1,6 @@
 /**
- * `trimast certs …`: lists and renews a cluster's certificates, and replaces its CA. These commands work from any host
- * that reaches the cluster.
+ * `trimast certs …`: lists and renews a cluster's certificates, and replaces its CA. These commands go through the API,
+ * so an administrator need not run them on a master.
  */
 import { readFileSync } from 'node:fs';
 import { isReason } from '../../api/status.ts';

@@ -33,7 +33,7 @@ export interface ChaosRunOptions extends DirOption {
   readonly every: string;
   readonly maxGap?: string;
   readonly maxStale?: string;
-  /** The image of the client pod, or true for the default image. */
+  /** The image of the client pod, or true for the default image. If absent, no client pod runs. */
   readonly podClient?: string | true;
   readonly rate: number;
   readonly clients: number;

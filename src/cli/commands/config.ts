@@ -87,8 +87,8 @@ async function change(request: ChangeRequest, options: ChangeOptions): Promise<v
 }
 
 /**
- * Waits until the masters have applied the revision. Errors are retried, since the API may be briefly unreachable, for
- * example when the virtual IP moves.
+ * Waits until the masters that respond have applied the revision, or until `applyTimeoutMs` has passed, and returns the
+ * last answer. Errors are retried, since the API may be briefly unreachable, for example when the virtual IP moves.
  */
 async function waitForMasters(options: ClusterOptions, revision: number): Promise<SettingsAnswer> {
   const deadlineMs = performance.now() + applyTimeoutMs;

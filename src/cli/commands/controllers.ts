@@ -77,7 +77,10 @@ function selectionOf({ controllers: items, allocateNodeCidrs }: ControllersOptio
   }
 }
 
-/** Returns the controller options that do not depend on leader election. */
+/**
+ * Builds the controller options for the root CA, the pod network and legacy service account tokens. It runs once,
+ * before the leader election.
+ */
 function fixedParts(options: ControllersOptions): Pick<ControllerOptions, 'caPem' | 'network' | 'issueSecretToken'> {
   const { rootCaFile, serviceAccountPrivateKeyFile: keyFile, clusterCidr } = options;
   const caPem = rootCaFile ? readFileSync(rootCaFile, 'utf8') : accessOf(options).ca;

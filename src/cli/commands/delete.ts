@@ -1,4 +1,4 @@
-/** `trimast delete`: deletes objects and waits until they are gone, as `kubectl delete` does. */
+/** `trimast delete`: deletes objects and by default waits until they are gone, as `kubectl delete` does. */
 import { isReason } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { objectPath } from '../../client/paths.ts';

@@ -113,7 +113,7 @@ function socketOf(node: string, options: PushOptions): string {
   );
 }
 
-/** Prints a line for each layer, and periodic progress for slow layers. */
+/** Prints a line for each blob, and periodic progress for slow uploads. */
 function telling(progress: Progress): PushProgress {
   let toldMs = performance.now();
   const mib = (bytes: number) => (bytes / 1024 / 1024).toFixed(1);

@@ -64,8 +64,8 @@ export interface PrefetchOptions extends ApiOptions {
 }
 
 /**
- * Starts a pod on each node that mounts the image as a volume, so the image needs no executable. Once the pod runs, the
- * image is pulled.
+ * Starts a pod on each selected node, by default on all. The pod mounts the image as a volume, so the image needs no
+ * executable. Once the pod runs, the image is pulled.
  */
 export async function imagePrefetch(image: string, options: PrefetchOptions): Promise<void> {
   if (!isValidReference(image)) throw new CliError(`"${image}" is not a valid image name`, { exitCode: 2 });

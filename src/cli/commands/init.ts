@@ -145,7 +145,7 @@ export async function init(options: InitOptions): Promise<void> {
     await preflight(paths.stateDir, place, roles, progress);
     if (roles.worker && network.encryption === 'wireguard') await preflightEncryption(place, settings, progress);
     let config: MasterConfig = {
-      // A restored cluster keeps its TLS policy, so that it accepts the same clients.
+      // A cluster that is restored with its keys file keeps its TLS policy, so that it accepts the same clients.
       ...(!backup?.keys && { tlsPolicy: defaultTlsPolicy }),
       ...old,
       ...(options.hardened && hardenedMaster(paths, old)),

@@ -1,6 +1,6 @@
 /**
- * `trimast kubectl …`: runs the kubectl on PATH with this cluster's kubeconfig. Without kubectl, it falls back to
- * Trimast's equivalent commands.
+ * `trimast kubectl …`: runs the kubectl on PATH with this cluster's kubeconfig. Without kubectl, the commands in
+ * `ownCommands` fall back to Trimast's equivalents, and the others fail.
  */
 import { spawn } from 'node:child_process';
 import { CliError } from '../cli-error.ts';

@@ -1,6 +1,6 @@
 /**
- * `trimast leave`: removes this host from the cluster. Pods are evicted first, and a master leaves only if the others
- * can continue without it.
+ * `trimast leave`: removes this host from the cluster. Its node is drained first, and then its master is removed from
+ * the membership. The only master of a cluster cannot leave.
  */
 import { readFileSync } from 'node:fs';
 import { HttpsTransport } from '../../client/https-transport.ts';
@@ -70,7 +70,7 @@ export async function leave(options: LeaveOptions): Promise<void> {
       progress.done(`${master.name} is no master any more`);
     }
     await services.stop();
-    // Renames the configuration, so that nothing restarts the services and `reset` needs no confirmation.
+    // Renames the configuration files, so that nothing restarts the services and `reset` needs no `--force`.
     for (const file of [paths.masterConfig, paths.agentConfig].filter((_, index) =>
       index === 0 ? paths.isMaster : paths.isWorker,
     ))
@@ -98,7 +98,9 @@ async function offerMove(paths: MachinePaths, node: string, options: LeaveOption
     throw new CliError(`nothing was changed. Run ${move}, then "trimast leave" again`);
 }
 
-/** Drains the node. Evictions respect disruption budgets, so this can be slow. */
+/**
+ * Asks the masters to drain and remove the node, and polls until that is done. Disruption budgets can make this slow.
+ */
 async function emptyNode(
   paths: MachinePaths,
   agent: AgentConfig,

@@ -12,7 +12,7 @@ import { usageError } from '../usage-error.ts';
 
 export interface LogsOptions extends DirOption {
   readonly follow?: boolean | undefined;
-  /** -1 means all lines. */
+  /** How many of the last lines to print; -1 prints all. */
   readonly tail?: number | undefined;
   readonly namespace?: string | undefined;
   readonly container?: string | undefined;

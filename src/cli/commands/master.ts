@@ -1,4 +1,4 @@
-/** `trimast master --config F`: one control-plane replica, until SIGTERM. */
+/** `trimast master --config F`: runs one control-plane replica in the foreground. */
 
 import { checkNextStart } from '../../lib/config/check-next-start.ts';
 import { refuseEmptyFiles } from '../../lib/fs/empty-file.ts';

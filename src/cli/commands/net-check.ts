@@ -1,6 +1,7 @@
 /**
- * `trimast net check`: probes from each worker and one of its pods to the other workers, their pods, DNS and a Service,
- * and prints a matrix.
+ * `trimast net check`: tests connectivity within the cluster, and prints a matrix. In a local cluster, it probes from
+ * each worker and one of its pods to the other workers, their pods, DNS and a Service. `check-machines.ts` handles
+ * other clusters.
  */
 import type { NetworkView } from '../../network/view.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
@@ -36,7 +37,7 @@ export async function netCheck(options: ApiOptions): Promise<void> {
   });
 }
 
-/** Returns the probe origins on a worker: the worker itself and one of its pods. */
+/** Returns the probe origins on a worker: the worker itself and, if a running pod is found there, that pod. */
 function placesOn(worker: Member, cluster: Cluster, view: NetworkView): Place[] {
   const node = { name: worker.name, netns: namespacePath(worker.namespace!) };
   const uid = podOn(worker.name, view)?.metadata?.uid;

@@ -23,8 +23,8 @@ export interface PkiOptions {
 }
 
 /**
- * Returns the directory to use without `--pki`: the default directory if it has a CA, or else that of the master on
- * this host.
+ * Returns the directory to use without `--pki`. That is `usual`, unless it has no CA and this host is a master; then it
+ * is the master's directory.
  */
 export function findPki(usual: string, paths = new MachinePaths(process.env.TRIMAST_ROOT || undefined)): string {
   return !new PkiDirectory(usual).exists && paths.isMaster ? paths.pkiDir : usual;

@@ -1,7 +1,7 @@
 /**
- * `trimast recover`: restores a cluster that has permanently lost its quorum. The most up-to-date remaining disk
- * becomes the state of all masters, in a new epoch and with much higher revisions. Old data is moved aside, not
- * deleted.
+ * `trimast recover`: restores a cluster that has permanently lost its quorum. The most up-to-date remaining disk, or
+ * the one that `--from` names, becomes the cluster's state, in a new epoch and with much higher revisions. Old data is
+ * moved aside, not deleted.
  */
 
 import { existsSync, rmSync } from 'node:fs';
@@ -29,7 +29,7 @@ import { up } from './up.ts';
 
 export interface RecoverOptions extends DirOption {
   readonly yes?: boolean | undefined;
-  /** The data directory to start from. */
+  /** The data directory to recover from, instead of the most up-to-date one. */
   readonly from?: string | undefined;
   readonly dryRun?: boolean | undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * `trimast reset`: removes what `init` and `join` created on this host. Backups stay, and so does users' data unless
- * `--delete-data` is given.
+ * `trimast reset`: removes what `init` and `join` created on this host, or only the master with `--master-only`.
+ * Backups stay, and so does users' data unless `--delete-data` is given.
  */
 
 import { existsSync, readdirSync } from 'node:fs';
@@ -86,7 +86,10 @@ async function resetMaster(paths: MachinePaths, options: ResetOptions, progress:
   });
 }
 
-/** Saves the keys, since the remaining backups would be unreadable if this was the last master. */
+/**
+ * Saves the keys if the host's backup directory holds backups of this cluster, since those would be unreadable if this
+ * was the last master.
+ */
 function keepKeysOfBackups(paths: MachinePaths, progress: Progress): void {
   const names = existsSync(paths.backupsDir) ? readdirSync(paths.backupsDir) : [];
   const ids = new Set(names.flatMap((name) => parseBackupName(name)?.clusterId ?? []));

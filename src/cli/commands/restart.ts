@@ -1,7 +1,7 @@
 /**
  * `trimast restart MEMBER`: stops and starts members. Masters restart one at a time with the leader last, each after
- * the previous one has caught up, so clients see only a leader change. For a worker, the command also waits for its
- * agent to listen.
+ * the previous one has caught up, so three or more masters keep their quorum. For a worker that runs containers, the
+ * command also waits up to ten seconds for its agent to listen.
  */
 import { connect } from 'node:net';
 import { CliError } from '../cli-error.ts';
@@ -65,8 +65,8 @@ async function restartMembers(
 }
 
 /**
- * Refuses a restart that would break the quorum of three or more masters. A master that is already down may be
- * restarted.
+ * Refuses to restart a responding master if the other responding masters are not a quorum. Clusters with fewer than
+ * three masters are not checked.
  */
 async function refuseWithoutQuorum(
   cluster: Cluster,

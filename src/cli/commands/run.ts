@@ -1,4 +1,4 @@
-/** `trimast run`: supervises this host's services where there is no systemd. Runs until SIGTERM. */
+/** `trimast run`: supervises this host's services where there is no systemd. Runs until SIGTERM or SIGINT. */
 import { existsSync } from 'node:fs';
 import { beginAnew, programState } from '../../lib/process/program.ts';
 import { CliError } from '../cli-error.ts';

@@ -8,8 +8,8 @@ import { locateObjects, type SelectionOptions } from '../api/selection.ts';
 import { CliError } from '../cli-error.ts';
 
 /**
- * The limit on attempts after a conflict: a controller may update the status between the read and the write of the
- * scale.
+ * The limit on attempts with `--current-replicas`. A conflict is retried, because a controller may update the status
+ * between the read and the write of the scale.
  */
 const maxAttempts = 10;
 

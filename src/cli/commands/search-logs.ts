@@ -1,4 +1,7 @@
-/** `trimast logs --selector app=web --since 1h --grep timeout`: the logs of many pods at once, in order of time. */
+/**
+ * `trimast logs --selector app=web --since 1h --grep timeout`: prints the logs of many pods at once, merged by time
+ * unless they are followed.
+ */
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import type { Pod } from '../../api/generated/types/core-v1.ts';

@@ -1,5 +1,5 @@
 /**
- * `trimast set-address [IP]`: updates this host's master and node after its IP address has changed. This is not
+ * `trimast set-address [IP]`: updates this host's master and node after the host's IP address has changed. This is not
  * automatic, because a cloned host looks exactly like one that has moved. Running it again completes an interrupted
  * run.
  */

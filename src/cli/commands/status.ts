@@ -29,7 +29,7 @@ export interface MemberStatus {
   readonly pid?: number;
   readonly address: string;
   readonly ports: Readonly<Record<string, number>>;
-  /** This and the next five fields are set only for masters that respond. */
+  /** This and the next five fields are set only for masters. */
   readonly leader?: boolean;
   readonly role?: string;
   readonly term?: number;
@@ -38,7 +38,7 @@ export interface MemberStatus {
   readonly stateHash?: string;
   /** A problem with a master's state, as reported by that master or the leader. */
   readonly problem?: string;
-  /** A master's warnings about a slow disk or bad network links. */
+  /** A master's warnings, such as about a slow disk, bad network links or state backups. */
   readonly warnings?: readonly string[];
 }
 
@@ -50,21 +50,24 @@ export interface EtcdAccess {
 }
 
 export interface ClusterStatus {
-  /** The cluster ID. Absent if the cluster is known only by a kubeconfig. */
+  /** The cluster ID. Present only for a local cluster, or when the command runs on a master. */
   readonly id?: string;
   /** The directory of a local cluster. */
   readonly dir?: string;
   readonly kubeconfig: string;
   /** The dashboard's URL. Absent if the kubeconfig cannot be read. */
   readonly ui?: string;
-  /** Credentials for `docker login` and similar tools. Absent when no master responds. */
+  /**
+   * Credentials for `docker login` and similar tools. Present only in the JSON output, and only if a registry token
+   * could be obtained.
+   */
   readonly registry?: RegistryLogin;
   /**
    * Connection details for etcd clients. Absent if the cluster does not serve the etcd API or no client certificate is
    * available.
    */
   readonly etcd?: EtcdAccess;
-  /** Absent when volume backups are off or no master responds. */
+  /** Absent when volume backups are off, there is no leader, or their state cannot be read. */
   readonly volumeBackups?: VolumeBackupHealth;
   readonly members: readonly MemberStatus[];
 }

@@ -1,6 +1,6 @@
 /**
- * `trimast ui`: opens the dashboard in a browser, signed in with this command's identity. It uses a one-time code that
- * is valid for a minute.
+ * `trimast ui`: opens the dashboard in a browser, or prints its URL. A one-time code in the URL, valid for a minute,
+ * signs the browser in with this command's identity.
  */
 import { HttpsTransport } from '../../client/https-transport.ts';
 import { dashboardPath } from '../dashboard/address.ts';
@@ -17,7 +17,7 @@ export async function ui(options: ClusterOptions & { readonly open?: boolean }):
   } finally {
     transport.close();
   }
-  // The code is in the URL fragment, which never reaches a server, proxy or log.
+  // The code is in the URL fragment, which browsers do not send in requests, so it stays out of access logs.
   const address = `${access.server}${dashboardPath}#code=${code}`;
   if (options.open !== false && (await openBrowser(address))) {
     process.stdout.write(`The dashboard opens in your browser: ${access.server}${dashboardPath}\n`);

@@ -104,7 +104,7 @@ async function buildImages(paths: ClusterPaths) {
   return buildBaseImages(join(paths.dir, 'images'));
 }
 
-/** Imports the base images into each newly started containerd. One that was already running has them. */
+/** Imports the base images into each newly started containerd. One that was already running is assumed to have them. */
 async function importImages(
   ensured: readonly EnsuredMember[],
   archives: Archives,

@@ -1,6 +1,6 @@
 /**
- * `trimast upgrade`: restarts the masters and workers, one at a time, with the newly installed package or checkout. It
- * stops at the first problem.
+ * `trimast upgrade`: restarts the masters and workers so that they run the newly installed package or checkout. It
+ * stops at the first failure.
  */
 import { CliError } from '../cli-error.ts';
 import { parseLife } from '../install/token-life.ts';

@@ -1,4 +1,7 @@
-/** `trimast volume backup restore`. */
+/**
+ * `trimast volume backup restore`: restores the data of claims from volume backups, and creates the claims that are
+ * missing.
+ */
 import { randomUUID } from 'node:crypto';
 import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import { parseQuantity, unitValue } from '../../api/meta/quantity.ts';
@@ -165,7 +168,7 @@ function mayBeOneDirectory({ backup, claim }: PlannedRestore, stored: readonly S
   );
 }
 
-/** Suspends the claim's backups. The transfer has already done so, unless the leader runs an earlier version. */
+/** Suspends the claim's backups. The transfer normally does so too, but not if the leader runs an earlier version. */
 async function holdBackupsOf(client: HttpClient, key: string): Promise<void> {
   const change = { metadata: { annotations: holdAnnotations } };
   await client.patch(resources.persistentVolumeClaims, parseKey(key), 'merge', change);

@@ -55,8 +55,8 @@ interface EnableOptions extends ApiOptions, PlaceOptions {
 type Spec = VolumeBackupPolicy['spec'];
 
 /**
- * How long to wait for a node that can hold volumes. On a new node, the volume driver registers a moment after the node
- * is Ready.
+ * How long to wait for a node that can hold volumes. On a new node, the volume driver may register a moment after the
+ * node is Ready.
  */
 const driverWaitMs = 15_000;
 const maxWriteAttempts = 5;
@@ -165,8 +165,9 @@ function planSpec(options: EnableOptions, old: VolumeBackupPolicy | undefined, s
 }
 
 /**
- * Tests the bucket from this host. Returns whether the keys also give access to the state backups, or undefined if that
- * is unknown. Only a denial is fatal, since nodes may have another route to the bucket.
+ * Tests the bucket from this host. Returns whether the keys also give access to the state backups, or undefined if this
+ * host cannot use the bucket and the key IDs do not show it. Only a denial is fatal, since nodes may have another route
+ * to the bucket.
  */
 async function tryBucket(bucket: Bucket, state: Bucket | undefined, onlyReads: boolean): Promise<boolean | undefined> {
   const place = `${bucket.to} at ${bucket.s3.endpoint}`;
@@ -261,8 +262,8 @@ async function writeSecret(client: HttpClient, change: (old: Secret | undefined)
 
 /**
  * Takes a state backup, which contains the repository password. Otherwise, losing all hosts would make the volume
- * backups unreadable. If no bucket is scheduled for state backups and the keys are limited to volume backups, it only
- * tells the user to take the backup.
+ * backups unreadable. If state backups are not scheduled to a bucket and the keys are limited to volume backups
+ * (`isLimited`), it only tells the user to take the backup.
  */
 async function backUpPassword(
   options: EnableOptions,

@@ -1,4 +1,6 @@
-/** Tests the output and effects of `volume backup list|restore` and `status`, with a fake API and a fake restic. */
+/**
+ * Tests the output and effects of `volume backup list|restore|verify` and `status`, with a fake API and a fake restic.
+ */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import type { VolumeTransfer } from '../../api/volume-backups/types.ts';

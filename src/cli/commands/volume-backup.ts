@@ -158,7 +158,8 @@ export async function volumeBackupVerify(names: readonly string[], options: Sele
         const { spec, status } = byKey.get(key) ?? {};
         if (status?.observedVerifyRequest !== spec?.verifyRequestedAt) continue;
         open.delete(key);
-        // The field is missing if a master of an earlier version has dropped it as unknown.
+        // The field is missing if the VolumeBackup was deleted, or if a master of an earlier version has dropped the
+        // field as unknown.
         if (spec?.verifyRequestedAt === undefined)
           failed.push(
             `${key}: the request is no longer stored, because the VolumeBackup was deleted or a master of an earlier version dropped the request`,

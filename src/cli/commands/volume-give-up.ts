@@ -1,4 +1,7 @@
-/** `trimast volume give-up`. */
+/**
+ * `trimast volume give-up NODE`: abandons the volumes of an unreachable node, or the DataMissing volumes of a reachable
+ * one, and recreates their claims empty.
+ */
 import { keyOf } from '../../client/object-cache.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';

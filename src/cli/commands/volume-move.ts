@@ -1,4 +1,4 @@
-/** `trimast volume move`. */
+/** `trimast volume move`: moves the local volumes of the named claims, or of all claims on a node, to other nodes. */
 import { localVolumes, NoFitError, planMoves } from '../../backup/volumes/placement.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
 import { CliError } from '../cli-error.ts';

@@ -1,4 +1,7 @@
-/** `trimast volume adopt` and `trimast volume delete`. Both only create objects, and the controllers do the rest. */
+/**
+ * `trimast volume adopt` and `trimast volume delete`, for volumes that are on a node's disk but have no
+ * PersistentVolume. Both create API objects and leave the rest to the controllers.
+ */
 import { randomUUID } from 'node:crypto';
 import { resources } from '../../api/types.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';

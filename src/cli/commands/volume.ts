@@ -1,4 +1,7 @@
-/** `trimast volume snapshot|restore`. Both only create ordinary API objects, which kubectl can see too. */
+/**
+ * `trimast volume snapshot|restore`, which create ordinary API objects: a VolumeSnapshot or a claim. Also re-exports
+ * `volume list|explain|give-up`.
+ */
 import type { PersistentVolumeClaim } from '../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../api/generated/types/storage-v1.ts';
 import { defaultStorageClassOf } from '../../api/meta/default-class.ts';

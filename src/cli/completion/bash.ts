@@ -1,8 +1,8 @@
 import { type Candidate, type CommandCompletion, quote, valueCases } from './model.ts';
 
 /**
- * Returns the bash completion script, which needs no bash-completion package. The script handles the fact that bash
- * splits `--output=json` into three words.
+ * Returns the bash completion script, which needs no bash-completion package. The script allows for bash splitting
+ * `--output=json` into three words.
  */
 export function bashScript(commands: readonly CommandCompletion[]): string {
   const list = (candidates: readonly Candidate[]) => candidates.map(({ word }) => quote(word)).join(' ');

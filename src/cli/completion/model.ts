@@ -13,7 +13,7 @@ export interface CommandCompletion {
   /** Subcommands, or the choices of the first argument. Without any, the shell completes file names. */
   readonly words: readonly Candidate[];
   readonly flags: readonly Candidate[];
-  /** The flags that take the next word as their value. Without choices, the shell completes file names. */
+  /** The flags that take the next word as their value. For a flag without choices, the shell completes file names. */
   readonly values: readonly { readonly flag: string; readonly choices: readonly string[] }[];
 }
 

@@ -5,7 +5,7 @@ import { findProgram } from '../host/detect-runtime.ts';
 /** An opener that has not failed within this time is assumed to have found a browser. */
 const settledMs = 1_500;
 
-/** Returns false if there is no browser or display, or if the program that opens URLs fails. */
+/** Returns false if no program for opening URLs is found, or if that program fails within `settledMs`. */
 export async function openBrowser(address: string): Promise<boolean> {
   const program = openerOf(process.env, process.platform);
   const path = program?.includes('/') ? program : program && findProgram(program);
@@ -23,7 +23,10 @@ export async function openBrowser(address: string): Promise<boolean> {
   });
 }
 
-/** Returns the program that opens URLs. `BROWSER` is a colon-separated list, of which the first entry is used. */
+/**
+ * Returns the program that opens URLs, or undefined if none is known. `BROWSER` takes precedence: it is a
+ * colon-separated list, whose first non-empty entry is used.
+ */
 export function openerOf(env: NodeJS.ProcessEnv, platform: NodeJS.Platform): string | undefined {
   const chosen = env.BROWSER?.split(':').find((one) => one !== '');
   if (chosen) return chosen;

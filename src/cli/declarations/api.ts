@@ -1,4 +1,4 @@
-/** Commands that work through the Kubernetes API. */
+/** Commands that work through the Kubernetes API, such as `get`, `volume` and `addon`. */
 import type { Command } from 'commander';
 import { addAddonCommands } from './addon.ts';
 import { addConfigCommands } from './config.ts';

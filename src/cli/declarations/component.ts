@@ -1,4 +1,4 @@
-/** Commands for single components of a local cluster. */
+/** Commands that start, stop, restart, kill, pause or resume components of a local cluster. */
 import type { Command } from 'commander';
 import { clusterCommand } from './shared.ts';
 

@@ -1,4 +1,4 @@
-/** `trimast node`. */
+/** `trimast node list|remove`. */
 import type { Command } from 'commander';
 import { anywhereCommand } from './shared.ts';
 

@@ -1,4 +1,7 @@
-/** The commands that mirror kubectl's. An option that is not declared here is refused. */
+/**
+ * The commands that mirror kubectl's `apply`, `get`, `delete`, `scale` and `logs`. They support only a subset of
+ * kubectl's options.
+ */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseDurationMs } from '../../lib/duration.ts';
 import { SwitchOption } from '../options/flag-syntax.ts';
@@ -99,7 +102,7 @@ export function addObjectCommands(program: Command): void {
     );
 }
 
-/** Refuses a repeated selector. kubectl keeps only the last one, and so selects more than the user meant. */
+/** Refuses a repeated selector. kubectl keeps only the last one, and so may select more than the user meant. */
 function once(value: string, previous: string | undefined): string {
   if (previous !== undefined)
     throw new InvalidArgumentError('Use this option only once, with commas between the conditions.');

@@ -1,4 +1,4 @@
-/** Commands for certificates. */
+/** The `trimast certs` and `trimast pki` commands. `addPkiCommands` also adds `trimast user`. */
 
 import type { Command } from 'commander';
 import type { MasterOptions, UserOptions } from '../commands/pki.ts';

@@ -1,4 +1,4 @@
-/** Commands for developing Trimast. */
+/** Commands for developing and packaging Trimast, and `trimast version`. */
 import { type Command, Option } from 'commander';
 import { version } from '../commands/version.ts';
 

@@ -16,7 +16,7 @@ const whichClusterHelp = `
 Without --dir or --kubeconfig, the first of these is used: $TRIMAST_DIR, the local cluster, the cluster of this
 master, $KUBECONFIG.`;
 
-/** Declares a command that acts on the processes and files of a local cluster, which `up` created. */
+/** Declares a command with `--dir`, which selects a local cluster (one that `up` created). */
 export function clusterCommand(program: Command, nameAndArgs: string, description: string): Command {
   return program.command(nameAndArgs).description(description).option('--dir <directory>', 'local cluster directory');
 }

@@ -1,4 +1,4 @@
-/** Commands for identities that can be revoked. */
+/** `trimast user add|list|revoke`. */
 import type { Command } from 'commander';
 import { anywhereCommand, collect } from './shared.ts';
 

@@ -1,6 +1,7 @@
 /**
  * Creates the support bundle from a fixed list of sources, and redacts each of them. Key files, kubeconfigs, Secrets,
- * ConfigMaps and pod logs are never read; pod specs, annotations and event messages are left out.
+ * ConfigMaps and pod logs are not among the sources. Pods and events are reduced to summaries without annotations,
+ * container specs or messages.
  */
 import { existsSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';

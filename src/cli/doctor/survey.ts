@@ -1,5 +1,5 @@
 /**
- * Collects a report from every master and node. No request needs a leader, and a member that does not respond becomes a
+ * Collects a report from every master and node, even while there is no leader. A member that does not respond becomes a
  * finding.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';
@@ -83,8 +83,8 @@ export class Survey {
   }
 
   /**
-   * Requests a node's report, through a master where possible. A node is never sent a bearer token, which it could
-   * reuse.
+   * Requests a node's report through a master or, with a client certificate, directly. Without a leader, the direct
+   * route is tried first. A node is never sent a bearer token, which it could reuse.
    */
   async #askNode(api: ClusterAccess, { name, host, port }: Neighbour, hasLeader: boolean): Promise<void> {
     const member = { role: 'node', name } as const;

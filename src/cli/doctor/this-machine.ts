@@ -17,7 +17,7 @@ import { unitName } from '../install/systemd-units.ts';
 import type { LocalMember } from './bundle.ts';
 
 export interface MachineMember extends LocalMember {
-  /** @throws ConfigError */
+  /** @throws ConfigError if the member's configuration is unreadable or invalid */
   host(): Host;
 }
 

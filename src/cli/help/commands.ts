@@ -1,4 +1,4 @@
-/** Commands about the command line itself. */
+/** `trimast completion` and `trimast help`. */
 import { Argument, type Command } from 'commander';
 import { fullName } from '../options/command-tree.ts';
 import { showAllCommands } from './overview.ts';

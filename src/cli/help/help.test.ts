@@ -4,7 +4,7 @@ import { createProgram } from '../program.ts';
 import { commandAliases } from './aliases.ts';
 import { commandGroups } from './groups.ts';
 
-/** Parses with the real declarations. Every action except `help` only records its command. */
+/** Parses with the real declarations. The action of every subcommand except `help` only records its command. */
 async function run(line: string): Promise<{ ran: string | undefined; printed: string }> {
   const program = createProgram();
   const result = { ran: undefined as string | undefined, printed: '' };

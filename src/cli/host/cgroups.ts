@@ -33,7 +33,6 @@ export function processesOfPod(cgroup: string, uid: string): number[] {
 
 /**
  * Kills the remaining processes, and removes the cgroups with their descendants.
- *
  * @throws Error when a cgroup cannot be removed.
  */
 export async function removeCgroups(cgroups: readonly string[]): Promise<void> {
@@ -75,7 +74,7 @@ function readProcs(cgroup: string): number[] {
   try {
     return readFileSync(join(cgroup, 'cgroup.procs'), 'utf8').split('\n').filter(Boolean).map(Number);
   } catch {
-    // The cgroup was removed meanwhile, or is a threaded v2 cgroup. There is nothing to kill.
+    // The file is unreadable, for example because the cgroup was removed meanwhile or is a threaded v2 cgroup.
     return [];
   }
 }
@@ -85,7 +84,7 @@ function subfolders(path: string): string[] {
     const entries = readdirSync(path, { withFileTypes: true });
     return entries.filter((entry) => entry.isDirectory()).map((entry) => join(path, entry.name));
   } catch {
-    // The cgroup was removed meanwhile.
+    // The directory is unreadable, usually because the cgroup was removed meanwhile.
     return [];
   }
 }

@@ -6,7 +6,7 @@
 export interface ContainerdConfigOptions {
   /** Persistent data: images, containers and snapshots. */
   readonly root: string;
-  /** Runtime state that a reboot discards: sockets, mounts and running tasks. */
+  /** Runtime state that is meaningless after a reboot: sockets, mounts and running tasks. */
   readonly state: string;
   readonly socket: string;
   readonly cniConfDir: string;

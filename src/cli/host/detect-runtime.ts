@@ -16,7 +16,7 @@ export function detectRuntime(): { readonly runtime: RuntimeKind; readonly reaso
   return { runtime: 'containerd', reason: 'root on Linux' };
 }
 
-/** Absolute path of an executable on PATH. */
+/** Returns the path of the first executable with this name on PATH, or undefined if there is none. */
 export function findProgram(name: string): string | undefined {
   for (const folder of (process.env.PATH ?? '').split(':')) {
     const path = join(folder, name);

@@ -1,7 +1,7 @@
 /**
- * Finds what a worker's containerd left outside its directories, without querying containerd, which may have been
- * killed. It reads the bundle of each running container (runtime v2: `config.json` is the OCI spec, `address` the
- * shim's socket).
+ * Finds and removes the network namespaces and shim sockets that a worker's containerd left outside its directories. It
+ * does not query containerd, which may have been killed, but reads each task's bundle (runtime v2: `config.json` is the
+ * OCI spec, `address` the shim's socket).
  */
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';

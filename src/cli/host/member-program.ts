@@ -1,11 +1,10 @@
 /**
  * Bundles the members' code into a few plain JavaScript files. With no types to strip, modules to resolve or comments
- * to hold in memory, a member starts in half the CPU time and uses less memory. Worker threads still run from the
+ * to hold in memory, a member starts with less CPU time and uses less memory. Worker threads still run from the
  * sources.
- *
- * The bundle is built on first use and whenever an input has changed, in about a second. Each version has its own
+ * In a checkout, the bundle is built on first use and whenever an input has changed. Each version has its own
  * content-addressed directory. Running members keep theirs, because they load parts of it later. A built package ships
- * its own bundle (tools/package).
+ * its own bundle (tools/package), and an npm installation runs from the sources.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -83,7 +82,7 @@ function read(indexFile: string): Known | undefined {
   try {
     return JSON.parse(readFileSync(indexFile, 'utf8'));
   } catch {
-    // The index is missing or incomplete, so the bundle is rebuilt.
+    // The index is missing or unreadable, so the bundle is rebuilt.
     return undefined;
   }
 }
@@ -139,7 +138,10 @@ export function placesInSources(code: string, id: string): string | undefined {
     .replaceAll('import.meta.dirname', JSON.stringify(dirname(id)));
 }
 
-/** Escapes non-ASCII characters, because a single one makes V8 store the whole source with two bytes per character. */
+/**
+ * Escapes non-ASCII characters, because a single one outside Latin-1 makes V8 store the whole source with two bytes per
+ * character.
+ */
 export function narrow(code: string): string {
   return code.replace(/[^\0-\x7f]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }

@@ -25,7 +25,10 @@ export function removePidFile(runDir: string, member: string): void {
   rmSync(pidFile(runDir, member), { force: true });
 }
 
-/** Returns the member's running process, or undefined if the PID file is missing, damaged or stale. */
+/**
+ * Returns the member's process, which may be paused or ending, or undefined if the PID file is missing, damaged or
+ * stale.
+ */
 export function runningProcess(runDir: string, member: string): RunningProcess | undefined {
   let recorded: Partial<ProcessIdentity>;
   try {

@@ -8,7 +8,7 @@ export function predecessorIs({ pid, startTime }: ProcessIdentity): Readonly<Rec
   return { [variable]: JSON.stringify({ pid, startTime }) };
 }
 
-/** In the new process, returns a function that stops the predecessor, or undefined if there is none. */
+/** In the new process, returns a function that sends SIGTERM to the predecessor, or undefined if there is none. */
 export function predecessorsEnd(): (() => void) | undefined {
   const text = process.env[variable];
   if (text === undefined) return undefined;

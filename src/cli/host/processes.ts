@@ -4,13 +4,13 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 
 export interface ProcessIdentity {
   readonly pid: number;
-  /** Opaque; equal for the same process only. */
+  /** An opaque start time, which tells apart processes that had the same PID. */
   readonly startTime: string;
 }
 
 /**
- * `ending` means that the process was killed, but one of its threads still waits for a disk, so its files and locks are
- * held.
+ * `ending` means that the main thread has exited but others remain, as when a killed process waits for a disk. The
+ * process still holds its files and locks.
  */
 export type ProcessState = 'running' | 'paused' | 'ending';
 

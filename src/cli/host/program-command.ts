@@ -13,10 +13,13 @@ export async function programCommand(
   return [process.execPath, ...process.execArgv, ...options, await programOf(kind), kind, '--config', config];
 }
 
-/** Resolved once per command, for all members that it starts. */
+/** The script's path, resolved once per command for all members that it starts. */
 let program: Promise<string> | undefined;
 
-/** Builds the bundle in advance. This takes a while, so a restart calls it before stopping the member. */
+/**
+ * Builds the dashboard and the bundle in advance, if needed. This takes a while, so a restart calls it before stopping
+ * the member.
+ */
 export async function prepareProgram(): Promise<void> {
   await programOf('master');
 }

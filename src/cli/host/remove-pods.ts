@@ -1,4 +1,4 @@
-/** Stops every pod of a worker: gracefully through containerd if that runs, otherwise by force. */
+/** Stops or removes the pods of a worker through containerd, and kills the processes that containerd leaves behind. */
 import { RuntimeService } from '../../gen/runtime/v1/api_pb.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { silentLogger } from '../../lib/logger.ts';
@@ -22,8 +22,8 @@ export interface EndPodsOptions extends Pick<StopPodsOptions, 'podsRoot' | 'node
 }
 
 /**
- * Gives pods their grace period and removes them. Returns the number of pods, and rejects if containerd does not
- * respond.
+ * Gives pods their grace period, limited by `maxGraceMs`, and removes them. Returns the number of pods, and rejects if
+ * a call to containerd fails.
  */
 export function removeSandboxes(socket: string, options: EndPodsOptions = {}): Promise<number> {
   return endSandboxes(socket, options, true);

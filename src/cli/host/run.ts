@@ -12,7 +12,10 @@ export interface RunResult {
  */
 const patienceMs = 5 * 60_000;
 
-/** A failing program does not throw: the caller checks `exitCode`. @throws Error when it cannot be started. */
+/**
+ * Resolves even if the program fails, so the caller checks `exitCode`.
+ * @throws Error if the program cannot be started
+ */
 export function tryRun(
   command: string,
   args: readonly string[],
@@ -40,7 +43,10 @@ export function tryRun(
   });
 }
 
-/** @throws Error with the program's output when it fails. */
+/**
+ * Returns the program's standard output.
+ * @throws Error if the program cannot be started, or with its output if it fails
+ */
 export async function run(command: string, args: readonly string[], input = ''): Promise<string> {
   const result = await tryRun(command, args, input);
   if (result.exitCode === 0) return result.stdout;

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 
-/** Whether a process listens on a Unix socket. */
+/** Whether a connection to the Unix socket at `path` succeeds. */
 export function acceptsConnections(path: string): Promise<boolean> {
   if (!existsSync(path)) return Promise.resolve(false);
   return new Promise((resolve) => {

@@ -19,7 +19,7 @@ export function imageRows(nodes: readonly Node[]): ImageRow[] {
     for (const { names = [], sizeBytes = 0 } of status?.images ?? []) {
       const digests = names.filter((name) => name.includes('@'));
       const tags = names.filter((name) => !name.includes('@'));
-      // Groups by digest, because a tag may point to different images on different nodes.
+      // Groups by digest where there is one, because a tag may point to different images on different nodes.
       const key = JSON.stringify(digests.length > 0 ? digests.map((name) => name.split('@')[1]).sort() : tags.sort());
       const row = rows.get(key) ?? { names: new Set(), digests: new Set(), sizeBytes, nodes: [] };
       for (const tag of tags) row.names.add(tag);
@@ -38,7 +38,7 @@ export function imageRows(nodes: readonly Node[]): ImageRow[] {
     .sort((a, b) => (a.names.join() < b.names.join() ? -1 : 1));
 }
 
-/** Returns the rows with this name. A tag that has moved matches several. */
+/** Returns the rows with this name. A tag matches several if it points to different images on different nodes. */
 export function rowsNamed(rows: readonly ImageRow[], image: string): ImageRow[] {
   const name = normalizeReference(image);
   return rows.filter(({ names, digests }) =>

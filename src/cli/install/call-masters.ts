@@ -33,7 +33,7 @@ export async function callMasters<T>(config: MasterConfig, action: (client: Clus
   throw failure;
 }
 
-/** Whether the cluster has already removed this master. Also false if no master responds. */
+/** Whether the cluster has already removed this master. Also false if the members cannot be listed. */
 export async function wasRemoved(config: MasterConfig): Promise<boolean> {
   try {
     const members = await listMembers(config);

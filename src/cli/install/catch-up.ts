@@ -16,10 +16,7 @@ import { MachinePaths } from './machine-paths.ts';
 
 const section = '[plugins."io.containerd.grpc.v1.cri".registry]';
 
-/**
- * Returns whether anything changed, including the agent's own configuration file. A failure is logged with the manual
- * steps.
- */
+/** Returns whether the agent's own configuration file was updated. A failure is logged with the manual steps. */
 export async function catchUp(
   configFile: string,
   { runtime, dataDir }: AgentConfig,

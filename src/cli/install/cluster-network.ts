@@ -20,7 +20,7 @@ export interface HostNetwork {
   readonly address: string;
   /** The subnets of all of the host's interfaces. */
   readonly subnets: readonly string[];
-  /** The ranges that the host's addresses and routes cover. */
+  /** The IPv4 ranges that the host's addresses and routes cover. */
   readonly occupied: readonly string[];
 }
 

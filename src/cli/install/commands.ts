@@ -1,4 +1,6 @@
-/** Declares the commands for multi-host clusters. `../declarations/` has the others. */
+/**
+ * Declares the commands that set up and maintain the hosts of a multi-host cluster, such as `init`, `join` and `token`.
+ */
 import { Argument, type Command, Option } from 'commander';
 import { commaSeparated } from '../declarations/shared.ts';
 import { addBackupOptions } from '../recovery/backup-options.ts';

@@ -14,8 +14,8 @@ import { CliError } from '../cli-error.ts';
 const timeoutMs = 30_000;
 const connectTimeoutMs = 10_000;
 /**
- * The largest accepted clock difference to the master. A difference this small is harmless, because certificates are
- * backdated by five minutes.
+ * The largest accepted clock difference to the master. Certificates are backdated by five minutes, so they are still
+ * valid at this difference.
  */
 const allowedClockDifferenceMs = 4 * 60_000;
 const mastersOrganization = 'trimast:masters';

@@ -1,6 +1,6 @@
 /**
- * Stops a host's services, and restarts containerd. This is separate from the code that starts them, because the agent
- * needs it too.
+ * Stops the processes of a host's services, and restarts containerd. This is separate from the code that starts them,
+ * because the agent needs it too.
  */
 import { existsSync } from 'node:fs';
 import { removePidFile, runningProcess } from '../host/pid-file.ts';

@@ -16,11 +16,11 @@ export interface MachineFacts {
   readonly isRoot: boolean;
   readonly hostName: string;
   readonly addresses: readonly OwnAddress[];
-  /** The ranges that the host's addresses and routes cover. */
+  /** The IPv4 ranges that the host's addresses and routes cover. Empty if `ip` is not installed. */
   readonly occupied: readonly string[];
   readonly isMaster: boolean;
   readonly isWorker: boolean;
-  /** The free space in the state directory. */
+  /** The free space of the file system that holds, or will hold, the state directory. */
   readonly freeBytes: number;
   readonly stateDir: string;
   /** Maps each missing program to the Debian package that provides it. */
@@ -28,7 +28,7 @@ export interface MachineFacts {
 }
 
 /**
- * The programs that a worker needs, with their Debian packages. The CNI plugins are not on PATH and are checked
+ * The programs that a worker needs on PATH, with their Debian packages. The CNI plugins and busybox are checked
  * separately.
  */
 const workerPrograms = {
@@ -77,7 +77,10 @@ function freeBytes(folder: string): number {
   return bavail * bsize;
 }
 
-/** Returns the ports that are already in use. `listen` is the master's listen address, as in its configuration. */
+/**
+ * Returns the ports that cannot be bound, usually because they are in use. `listen` is the master's listen address, as
+ * in its configuration.
+ */
 export async function busyPorts(address: string, ports: readonly number[], listen: string): Promise<number[]> {
   const found = await Promise.all(
     ports.map(async (port) => {

@@ -1,6 +1,6 @@
 /**
- * What `init --hardened` sets, for the CIS Kubernetes Benchmark (docs/security/cis.md). All of it is ordinary
- * configuration.
+ * The settings and file permissions that `init --hardened` applies, for the CIS Kubernetes Benchmark
+ * (docs/security/cis.md).
  */
 import { chmodSync, existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** Records at setup the host-wide kernel settings that the agent changes, so that `reset` can restore them. */
+/**
+ * Records at setup whether `ip_nonlocal_bind` is off. The agent changes this host-wide kernel setting, and `reset`
+ * restores it.
+ */
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
@@ -23,8 +26,8 @@ export function noteHostSettings(paths: MachinePaths): void {
 }
 
 /**
- * Turns off the settings that were off at setup, unless the sysctl configuration mentions them, for example for
- * keepalived. Call this after the agent has stopped.
+ * Turns off the settings that were off at setup, unless the sysctl configuration in /etc mentions `ip_nonlocal_bind`,
+ * for example for keepalived. Call this after the agent has stopped.
  */
 export function restoreHostSettings(paths: MachinePaths): void {
   const wereOff = readKept(noteFile(paths));

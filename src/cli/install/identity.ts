@@ -1,4 +1,4 @@
-/** This host's certificates and key as PEM, for API clients. */
+/** The CA certificates and a client certificate with its key, as PEM, for API clients. */
 import { readFileSync } from 'node:fs';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import type { MachinePaths } from './machine-paths.ts';

@@ -19,9 +19,12 @@ import type { MachinePaths } from './machine-paths.ts';
 
 export interface MachineBackup {
   readonly config: BackupConfig | undefined;
-  /** Describes any deviation from the restored cluster's schedule. */
+  /**
+   * A message for the user, set if backups go to the default directory because the restored schedule's bucket has no
+   * credentials.
+   */
   readonly note?: string;
-  /** Writes the files that `config` names. */
+  /** Writes the S3 credentials and CA file, if the plan has new ones. */
   writeFiles(): void;
 }
 

@@ -15,7 +15,7 @@ export class MachinePaths {
   }
 
   /**
-   * Has mode 0700, like every directory here that holds keys or data. On a master it is also open to the master's group
+   * Has mode 0700, because it holds keys. If the master runs as its own user, it is also open to that user's group
    * (`../master-user/`).
    */
   get configDir(): string {
@@ -122,11 +122,11 @@ export class MachinePaths {
     return join(this.root, 'run/trimast.lock');
   }
 
-  /** Whether this host is a master. */
+  /** Whether this host has a master's configuration file. */
   get isMaster(): boolean {
     return existsSync(this.masterConfig);
   }
-  /** Whether this host runs pods. */
+  /** Whether this host has an agent's configuration file. */
   get isWorker(): boolean {
     return existsSync(this.agentConfig);
   }

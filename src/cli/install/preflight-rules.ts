@@ -19,7 +19,7 @@ export interface Roles {
   readonly worker: boolean;
 }
 
-/** Checks the platform and root privileges, for every command that changes the host. */
+/** Returns a problem unless the host runs Linux and the user is root. */
 export function rightsProblem({ platform, isRoot }: Pick<MachineFacts, 'platform' | 'isRoot'>, command: string) {
   if (platform !== 'linux')
     return `this host runs ${platform}, but the machines of a cluster must run Linux; to try Trimast here, create a local cluster with "trimast up"`;
@@ -151,7 +151,10 @@ export function networkProblem(request: NetworkRequest, occupied: readonly strin
   return noName === undefined ? undefined : `--san "${noName}" is neither a host name nor an IP address`;
 }
 
-/** Checks that an existing cluster's ranges do not overlap the networks of a host that will run pods. */
+/**
+ * Checks that an existing cluster's IPv4 ranges do not overlap the networks of a host that will run pods. Networks of
+ * `narrowestIgnoredPrefix` or wider are ignored.
+ */
 export function overlapProblem(ranges: Ranges, occupied: readonly string[]): string | undefined {
   // Ignores the cluster's DNS address, which a machine that has left this cluster may still have on its loopback
   // interface.

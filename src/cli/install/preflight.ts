@@ -35,7 +35,8 @@ export async function preflight(
     ...checkNewFirewall(report.firewall?.firewalls ?? [], machine),
   ];
   for (const { check, severity, message, remedy } of findings) {
-    // Skips the port check: the master has already responded, and in `join` it probes this machine's ports next.
+    // Skips the port check, which has a target only in `join`. There the master has already responded, and it probes
+    // this machine's ports next.
     if (severity === 'ok' || check === 'ports') continue;
     if (severity === 'failure') refuse(`${message}. ${remedy}`);
     progress.line(`  Warning: ${message}. ${remedy}`);

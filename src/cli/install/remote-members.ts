@@ -69,7 +69,7 @@ async function findMember(cluster: Elsewhere, wanted: string): Promise<Member> {
   throw new CliError(`no master is named "${wanted}". Masters: ${names}`, { exitCode: 2 });
 }
 
-/** Returns the command to run on the host that will become a master. */
+/** Creates a master join token, and returns the command to run on the host that will become a master. */
 export async function joinLine(cluster: Elsewhere, name: string | undefined): Promise<string> {
   const access = await cluster.api();
   const { token } = await createToken(access, 'master', tokenLifeMs.master);

@@ -65,8 +65,8 @@ export async function removeMachine(
   unlinkKubeletDirectory(paths);
   for (const problem of await removeFirewallRules()) note(`firewall rules for pods may be left: ${problem}`);
   note('programs, pods and networks removed');
-  // Only mounts in subdirectories without user data are removed, since those belong to pods and containerd. The
-  // administrator's disks are mounted at or above the directories with user data.
+  // Unmounts only below the runtime directory and in subdirectories without user data, since those mounts belong to
+  // pods and containerd. The administrator's disks are mounted at or above the directories with user data.
   const data = findUserData(paths);
   const holdsNoData = (folder: string) => !data.some(({ directory }) => `${directory}/`.startsWith(`${folder}/`));
   await removeMounts([
@@ -97,12 +97,12 @@ function dnsAddresses(paths: MachinePaths): readonly string[] {
   try {
     return (JSON.parse(readFileSync(paths.agentConfig, 'utf8')) as Partial<AgentConfig>).clusterDns ?? [];
   } catch {
-    // The host is not a worker, or its setup is incomplete.
+    // The agent's configuration is missing or unreadable, as on a host that is not a worker.
     return [];
   }
 }
 
-/** Removes addresses, routes, devices and nftables tables, identified by names and marks that only the agent uses. */
+/** Removes `loopbackAddresses`, and the routes, devices and nftables tables that have the agent's names or marks. */
 async function removeNetwork(loopbackAddresses: readonly string[]): Promise<void> {
   if (findProgram('ip')) {
     for (const address of loopbackAddresses)

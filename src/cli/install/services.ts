@@ -26,13 +26,16 @@ import { syncUnitLinks, unitFile, writeUnit } from './unit-files.ts';
 const shownLines = 12;
 
 export interface Services {
-  /** Starts a service whose configuration exists. Under systemd it also starts after a reboot. */
+  /**
+   * Starts a service whose configuration exists. Under systemd, this restarts a running service, and enables it at
+   * boot.
+   */
   start(service: ServiceName): Promise<void>;
   /** Stops a service until its next start. */
   end(service: ServiceName): Promise<void>;
   /** Stops a service and removes its configuration, so that it is not started again. */
   remove(service: ServiceName): Promise<void>;
-  /** Stops all services permanently. */
+  /** Stops all services, and removes their systemd units or stops their supervisor. */
   stop(): Promise<void>;
   /**
    * Resolves when the services that this process supervises have stopped, or at once if another process supervises
@@ -48,7 +51,10 @@ export interface Services {
   readonly hint: string | undefined;
 }
 
-/** With `foreground`, this process supervises the services and keeps running. */
+/**
+ * With `foreground`, systemd is not used: this process supervises the services, unless another supervisor is already
+ * running.
+ */
 export function machineServices(
   paths: MachinePaths,
   { foreground = false }: { readonly foreground?: boolean | undefined } = {},

@@ -31,7 +31,10 @@ export interface JoinedWorker extends WorkerDescription {
   readonly apiServers: readonly string[];
 }
 
-/** The node's certificate and the CA must be in place. @throws CliError with a failing service's last log lines */
+/**
+ * The node's certificate and the CA must be in place.
+ * @throws CliError with containerd's last log lines if it does not start listening
+ */
 export async function setUpWorker(
   paths: MachinePaths,
   worker: JoinedWorker,
@@ -78,8 +81,9 @@ async function buildImages(paths: MachinePaths): Promise<string[]> {
 }
 
 /**
- * Waits until the node is Ready, querying the masters in turn with the node's certificate. @throws CliError on a
- * timeout; the setup is kept
+ * Waits until the node is Ready, or only until it is registered if it needs a third-party pod network. Queries the
+ * masters in turn with the node's certificate.
+ * @throws CliError on a timeout; the setup is kept
  */
 export async function waitForNode(
   paths: MachinePaths,

@@ -1,7 +1,7 @@
 /**
- * Supervises a host's services where there is no systemd. Every service with a configuration is started, and restarted
- * when it exits. Services left by a killed supervisor are adopted. Pods are children of containerd's shims, so they
- * survive any exit here.
+ * Supervises a host's services where there is no systemd. Every service with a configuration and no pause file is
+ * started, and restarted when it exits. Services left by a killed supervisor are adopted. Pods are children of
+ * containerd's shims, so they survive an exit of the supervisor or of a service.
  */
 import { spawn } from 'node:child_process';
 import { closeSync, copyFileSync, existsSync, mkdirSync, openSync, statSync, truncateSync } from 'node:fs';

@@ -43,7 +43,7 @@ export const sharedCacheVariable = 'XDG_CACHE_HOME=/var/cache';
 
 /** The unit settings of a master that runs under its own account. */
 export interface Unprivileged {
-  /** In lower case, without `CAP_`. */
+  /** The Linux capabilities that the master needs, in lower case and without `CAP_`. */
   readonly capabilities: readonly string[];
 }
 

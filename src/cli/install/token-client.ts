@@ -18,7 +18,8 @@ export async function createToken(
 }
 
 /**
- * Returns the address that joining hosts use: the virtual IP if there is one, because it outlives any single master.
+ * Returns the address that joining hosts use. On a master, the virtual IP is preferred, because it outlives any single
+ * master. Otherwise it is the server in `access`.
  */
 export function meetingPlace(cluster: ReachedCluster, access: ClusterAccess): Pick<ClusterAccess, 'server'> {
   const address = cluster.kind === 'machine' ? withLocalCopy(cluster.config).network.virtualAddress : undefined;

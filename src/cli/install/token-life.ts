@@ -1,4 +1,4 @@
-/** The lifetimes of join tokens. Pure. */
+/** The default lifetimes of join tokens, and a parser for durations such as `--ttl`. Pure. */
 import { parseDurationMs } from '../../lib/duration.ts';
 import type { JoinRole } from '../../server/join/join-token.ts';
 

@@ -24,7 +24,7 @@ export class UnfinishedSetup<Plan> {
 
   /**
    * The options `token` and `foreground` are not compared with those of the interrupted run: a token may have been
-   * replaced, and `foreground` changes nothing on disk.
+   * replaced, and `foreground` only chooses how the services are supervised.
    */
   constructor(paths: MachinePaths, command: string, options: object) {
     this.#file = join(paths.configDir, 'setup.json');

@@ -1,6 +1,7 @@
 /**
- * Restricts a cluster's directory to its owner, because it holds keys and the members' data. This runs at every member
- * start, so it also fixes directories of earlier versions. Members restrict the files that they write themselves.
+ * Restricts a cluster's directory to its owner, because it holds keys and the members' data. `ensureMember` runs this
+ * before it starts a member, so it also fixes directories of earlier versions. Members restrict the files that they
+ * write themselves.
  */
 import { chmodSync, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +9,7 @@ import { makeDirectorySync } from '../../lib/fs/durable-file.ts';
 import { closeFolder, closeTree } from '../../lib/fs/private-directory.ts';
 import type { ClusterPaths } from './paths.ts';
 
-/** Matches every entry that Trimast creates in a cluster directory. */
+/** Matches the names of Trimast's own entries in a cluster directory. */
 const ownNames = /^(backups|chaos|cluster\.json|config|data|images|kubeconfig|lock|logs|manifests|pki|run)(\..*)?$/;
 
 /** Returns the errors for paths that could not be restricted. */

@@ -10,7 +10,9 @@ export interface Grown {
   readonly master: Member;
 }
 
-/** @throws RangeError when the limit of masters is reached, or the name is invalid or taken */
+/**
+ * @throws RangeError if the limit of masters is reached, the name is invalid or taken, or no address or port is free
+ */
 export function withNewMaster(cluster: Cluster, name?: string): Grown {
   const masters = membersOfKind(cluster, 'master');
   // The limit may be exceeded by one, because a replacement is added before the old master is removed.

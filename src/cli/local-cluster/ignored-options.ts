@@ -1,4 +1,4 @@
-/** The options of `up` that apply only to a new cluster. Pure. */
+/** Warns about options of `up` that an existing cluster ignores. Pure. */
 import type { ClusterRequest } from './make-cluster.ts';
 
 const flags = {
@@ -21,7 +21,10 @@ const flags = {
   s3Credentials: '--s3-credentials',
 } as const satisfies Partial<Record<keyof ClusterRequest, string>>;
 
-/** Returns the warning for an existing cluster. It is not an error, because scripts repeat their whole `up` command. */
+/**
+ * Returns the warning, or an empty string if no such option was given. It is not an error, because scripts repeat their
+ * whole `up` command.
+ */
 export function ignoredOptionsWarning(request: ClusterRequest): string {
   const given: string[] = Object.entries(flags)
     .filter(([name]) => request[name as keyof typeof flags] !== undefined)

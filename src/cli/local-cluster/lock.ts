@@ -1,6 +1,6 @@
 /**
- * Lets one command at a time change a cluster. The lock file names its holder, so that a killed holder does not block
- * forever.
+ * Lets one command at a time change a local cluster or a host's installation. The lock file names its holder, so that a
+ * killed holder does not block forever.
  */
 import { linkSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';

@@ -1,4 +1,4 @@
-/** Plans a new local cluster, or opens the existing one. */
+/** Plans a new local cluster and saves its `cluster.json`, or opens the existing one. */
 import { createServer } from 'node:net';
 import { openTarget } from '../../backup/index.ts';
 import type { ApiServerConfig } from '../../server/config.ts';
@@ -41,7 +41,7 @@ export interface ClusterRequest extends ScheduleOptions {
 export interface MadeCluster {
   readonly cluster: Cluster;
   readonly isNew: boolean;
-  /** Why the nodes are real or hollow. */
+  /** Why this host and user can or cannot run real containers. An existing cluster keeps its runtime regardless. */
   readonly reason: string;
 }
 
@@ -158,7 +158,7 @@ function refuseChanges(cluster: Cluster, paths: ClusterPaths, request: ClusterRe
   }
 }
 
-/** The offsets within a port block that a small cluster uses. */
+/** A sample of the offsets within a port block that a small cluster uses. */
 const probedOffsets = [0, 4, 5, 6, 8, 12, 101, 102];
 
 /** Returns the probed ports of the planning range that are in use. */

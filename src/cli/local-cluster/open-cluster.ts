@@ -25,7 +25,7 @@ export function openCluster(options: DirOption): { cluster: Cluster; paths: Clus
   );
 }
 
-/** @throws CliError when the cluster has real containers and this user may not touch them. */
+/** @throws CliError if the cluster has real containers and the user is not root */
 export function requireRights(cluster: Cluster): void {
   if (cluster.runtime === 'containerd' && process.getuid?.() !== 0) {
     throw new CliError('this cluster has network namespaces and containers: run the command as root');

@@ -11,7 +11,7 @@ import { canonical, isPackage, repositoryRoot } from '../host/program-paths.ts';
 /** An installed package keeps its cluster in the home directory, not in the installation. */
 export const defaultDir = join(isPackage ? homedir() : repositoryRoot, '.trimast');
 
-/** Leaves space for `/run/worker-99/cri.sock.ttrpc` within the socket path limit. */
+/** The longest cluster directory that leaves space for `/run/worker-99/cri.sock.ttrpc` within the socket path limit. */
 const longestDirForSockets = 76;
 
 export class ClusterPaths {

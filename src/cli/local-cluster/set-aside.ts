@@ -1,4 +1,4 @@
-/** A repair never deletes old data. It renames the directory, with the reason and time in the new name. */
+/** Sets a data directory aside instead of deleting it: it is renamed, with the reason and time in the new name. */
 import { existsSync } from 'node:fs';
 import { renameDurablySync } from '../../lib/fs/durable-file.ts';
 

@@ -1,6 +1,7 @@
 /**
- * The topology of a local cluster: members, addresses, ports and names. A pure function plans it once, and
- * `cluster.json` stores it. Every name on the host derives from the cluster ID, so that clusters never collide.
+ * The topology of a local cluster: members, addresses, ports and names. A pure function plans it for a new cluster, and
+ * `cluster.json` stores it. The names of bridges, namespaces and interfaces contain the cluster ID, so that several
+ * clusters can share a host.
  */
 
 import { defaultTlsPolicy, type TlsPolicy } from '../../lib/tls/server-policy.ts';
@@ -35,7 +36,7 @@ export interface Cluster {
   readonly id: string;
   /** Increases when the cluster is recovered or restored. Absent means 1. */
   readonly epoch?: number;
-  /** The highest member ID ever assigned. IDs are never reused. */
+  /** The highest Raft member ID ever assigned, recorded when the masters change so that IDs are never reused. */
   readonly lastMemberId?: number;
   /** Whether the cluster has run before. If so, a master without data has lost it and must not bootstrap. */
   readonly formed?: boolean;
@@ -59,7 +60,7 @@ export interface Cluster {
   readonly nodeLifecycle?: { readonly graceMs?: number; readonly evictionMs?: number };
   /** The pause between two scrubs of a master's data. */
   readonly scrubPauseMs?: number;
-  /** The same setting as in the masters' configuration. */
+  /** Passed on as `recoverAfterMs` in the masters' configuration. */
   readonly recoverAfterMs?: number;
   /** The lifetime of certificates. Defaults to a year. */
   readonly certificateMinutes?: number;
@@ -67,13 +68,13 @@ export interface Cluster {
   readonly tlsPolicy?: TlsPolicy;
   /** The schedule on which the leader takes backups. */
   readonly backup?: BackupConfig;
-  /** The same settings as in the masters' configuration, with absolute paths. */
+  /** The `apiServer` section of the masters' configuration, with absolute paths. */
   readonly apiServer?: ApiServerConfig;
   readonly disable?: readonly string[];
   readonly encryptPodTraffic?: true;
-  /** The same settings as in the masters' configuration. */
+  /** The `cloud` section of the masters' configuration. */
   readonly cloud?: CloudConfig;
-  /** The settings for every worker's configuration, with absolute paths. */
+  /** The settings for every agent's configuration, with absolute paths. */
   readonly agent?: AgentSettings;
   readonly members: readonly Member[];
 }
@@ -88,7 +89,7 @@ export interface TopologyRequest {
   readonly workers: number;
   readonly hollow: number;
   readonly runtime: RuntimeKind;
-  /** The ranges that this host's addresses and routes already cover. */
+  /** The IPv4 ranges that this host's addresses and routes already cover. */
   readonly occupied: readonly string[];
   /** Defaults to IPv4. */
   readonly ipFamily?: IpFamilies | undefined;

@@ -30,7 +30,10 @@ export function checkLogOptions(mode: keyof typeof modes, options: LogsOptions):
   throw usageError(`${flag} does not apply to the log of ${mode}${hint}`);
 }
 
-/** Builds the query of the `log` subresource, without the container. @throws CliError */
+/**
+ * Builds the query of the `log` subresource, without the container.
+ * @throws CliError if `--since` or `--since-time` is invalid, or both are given
+ */
 export function logQuery(options: LogsOptions): URLSearchParams {
   const { since, sinceTime, tail = -1, limitBytes } = options;
   if (since !== undefined && sinceTime !== undefined) throw usageError('use either --since or --since-time, not both');
@@ -51,7 +54,10 @@ export function logQuery(options: LogsOptions): URLSearchParams {
   return query;
 }
 
-/** Returns a function that tests whether a line matches `--grep`. @throws CliError */
+/**
+ * Returns a function that tests whether a line matches `--grep`. Without the option, every line matches.
+ * @throws CliError if the pattern is invalid
+ */
 export function lineFilter({ grep }: LogsOptions): (line: string) => boolean {
   if (grep === undefined) return () => true;
   try {

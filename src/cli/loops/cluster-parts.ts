@@ -1,4 +1,7 @@
-/** The cluster services that controllers need besides objects, for controllers that run outside the masters. */
+/**
+ * Metrics, discovery and authorization for controllers that run outside the masters, implemented with requests to the
+ * API server.
+ */
 import type { SubjectAccessReview } from '../../api/generated/types/authorization-v1.ts';
 import type { GroupVersionResource } from '../../api/types.ts';
 import { type DiscoveredResource, discover } from '../../client/discovery.ts';

@@ -1,7 +1,4 @@
-/**
- * Declares the commands that run Trimast's controllers and scheduler against any cluster's API server.
- * `../declarations/` has the others.
- */
+/** Declares the commands that run Trimast's controllers and scheduler against any cluster's API server. */
 import { type Command, Option } from 'commander';
 import { addLoopOptions, duration, wholeNumber, yesOrNo } from './loop-options.ts';
 

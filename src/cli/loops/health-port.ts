@@ -18,7 +18,10 @@ export interface HealthPortOptions {
   readonly address: string;
   /** 0 picks a free port. */
   readonly port: number;
-  /** A PEM file. If absent, a certificate that clients cannot verify is generated at each start. */
+  /**
+   * The PEM file of the server certificate. If absent, a certificate that clients cannot verify is generated at each
+   * start.
+   */
   readonly certFile?: string | undefined;
   readonly keyFile?: string | undefined;
   /** Returns the reason why the process is not ready, or undefined. */

@@ -1,6 +1,7 @@
 /**
- * HTTP clients for control loops that run outside the API server. Writes are sent only while this process is certain
- * that it holds the Lease. Concurrency is limited, and requests that get 429 are retried.
+ * HTTP clients for control loops that run outside the API server. Writes are sent only while `mayWrite` returns true:
+ * with leader election, while this process is certain that it holds the Lease. Concurrency is limited, and requests
+ * that get 429 are retried.
  */
 import { ApiError, isReason } from '../../api/status.ts';
 import { backoffMs, delay } from '../../client/backoff.ts';
@@ -31,7 +32,7 @@ export interface LoopClientsOptions {
   /** The field manager for writes: the name of the upstream component that this process replaces. */
   readonly program: string;
   readonly mayWrite: () => boolean;
-  /** Receives one warning for each missing permission. */
+  /** Receives one warning for each missing permission, up to `maxTold` warnings. */
   readonly logger: Logger;
   /** Whether each loop uses its upstream ServiceAccount. Otherwise all use the kubeconfig's user. */
   readonly ownAccounts: boolean;

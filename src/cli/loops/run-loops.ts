@@ -1,6 +1,7 @@
 /**
- * Runs leader loops against any Kubernetes API server. It campaigns for a Lease, runs the loops while it holds the
- * Lease, and campaigns again after losing it. On SIGTERM it finishes the writes in flight and releases the Lease.
+ * Runs leader loops against any Kubernetes API server. Unless leader election is off, it campaigns for a Lease, runs
+ * the loops while it holds the Lease, and campaigns again after losing it. On SIGTERM or SIGINT it waits briefly for
+ * the writes in flight and releases the Lease.
  */
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';

@@ -11,7 +11,7 @@ import { resourcePath } from '../../client/paths.ts';
 
 const namespace = 'kube-system';
 const lifeSeconds = 3_600;
-/** The share of its lifetime after which a token is replaced. */
+/** The share of the requested lifetime after which a token is replaced. */
 const renewAfter = 0.8;
 
 export class ServiceAccountToken {

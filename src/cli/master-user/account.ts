@@ -7,7 +7,8 @@ const noLogin = /\/(nologin|false)$/;
 
 /**
  * Returns the account, creating it if needed. It is never deleted, because it owns backups that outlive the
- * installation. @throws Error
+ * installation.
+ * @throws Error if the account cannot be created, has user or group ID 0, or has a login shell
  */
 export async function ensureAccount(): Promise<Account> {
   if (!findMasterAccount()) await createAccount();
@@ -29,8 +30,8 @@ async function createAccount(): Promise<void> {
 }
 
 /**
- * Returns a command prefix that runs the remaining arguments as the account, with only these capabilities. @throws
- * Error
+ * Returns a command prefix that runs the remaining arguments as the account, with only these capabilities.
+ * @throws Error if `setpriv` is not installed
  */
 export function asAccount({ uid, gid }: Account, capabilities: readonly string[]): [string, ...string[]] {
   const setpriv = findProgram('setpriv');

@@ -15,8 +15,8 @@ import { type MasterNeeds, needsOf, readUnchecked } from './needs.ts';
 import { prepareFiles } from './prepare.ts';
 
 /**
- * The environment variable that records the directories and capabilities that root has prepared. It survives an
- * in-place restart, but not a restart by the supervisor.
+ * The environment variable that records what the master needed when its supervisor started it, and hence what root has
+ * prepared. It survives an in-place restart, but not a restart by the supervisor.
  */
 const preparedVariable = 'TRIMAST_PREPARED_FOR';
 /** The exit code `EX_TEMPFAIL` of sysexits.h. */
@@ -62,8 +62,8 @@ function needsOfAccount(configFile: string): MasterNeeds | undefined {
 }
 
 /**
- * Exits if the master needs another directory or capability, or a new build of a checkout's dashboard. Only root can
- * provide these, and an in-place restart does not run as root.
+ * Exits if the master's directories, capabilities or dashboard sources have changed since its supervisor started it.
+ * Only root can prepare these, and an in-place restart does not run as root.
  */
 function restartIfUnprepared({ dataDir, backupDirectory, auditLog, capabilities }: MasterNeeds): void {
   const dashboard = hasSystemd() && hasSources() ? sourceHash() : undefined;

@@ -16,7 +16,9 @@ export interface MasterNeeds {
   readonly keyDirectories: readonly string[];
   readonly backupDirectory: string | undefined;
   readonly auditLog: string | undefined;
-  /** The files that the master only reads. */
+  /**
+   * The configuration file and the files that it names, except the identity key. The master must be able to read them.
+   */
   readonly files: readonly string[];
   /** The sockets of a cloud provider or KMS plugin. */
   readonly sockets: readonly string[];

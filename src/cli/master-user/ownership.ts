@@ -134,7 +134,7 @@ export async function returnFilesToRoot(paths: MachinePaths, dataDir = paths.mas
   close(paths.logsDir, false);
 }
 
-/** chown(1) walks by file descriptors, so a directory cannot be swapped for a link during the walk. */
+/** Uses chown(1), which walks by file descriptors, so that a directory cannot be swapped for a link during the walk. */
 async function chownTree(path: string, { uid, gid }: Account): Promise<void> {
   await run('chown', ['-hR', `${uid}:${gid}`, realpathSync(path)]);
 }

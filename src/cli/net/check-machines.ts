@@ -1,6 +1,6 @@
 /**
  * `trimast net check` for a multi-host cluster. Every master probes every node's agent. If this host is a node, it and
- * one of its pods also probe all other targets.
+ * one of its pods also probe the nodes, a pod on each, and the DNS and `kubernetes` Services.
  */
 import { readFileSync } from 'node:fs';
 import type { Node } from '../../api/generated/types/core-v1.ts';

@@ -7,7 +7,7 @@ import { tryRun } from '../host/run.ts';
 import { renderTable } from '../render-table.ts';
 import type { Probe, ProbeResult } from './probe.ts';
 
-/** A port on which nothing listens. A refused connection proves that packets arrive. */
+/** A port on which a pod is unlikely to listen. A refused connection proves that packets arrive. */
 const closedPort = 1;
 const probeScript = fileURLToPath(new URL('./probe.ts', import.meta.url));
 
@@ -74,7 +74,7 @@ export async function probeFrom({ netns }: Place, probes: readonly Probe[]): Pro
   return probes.map(({ name }) => ({ name, problem: stderr.trim().split('\n').at(-1) ?? 'the probe did not run' }));
 }
 
-/** Prints one row per origin, and returns the number of failed probes. */
+/** Prints the results as a table, and returns the number of failed probes. */
 export function printMatrix(
   corner: string,
   columns: readonly string[],

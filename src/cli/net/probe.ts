@@ -1,6 +1,6 @@
 /**
- * Runs in a worker's or a pod's network namespace (`node probe.ts JSON`). It runs the given probes and prints, as JSON,
- * each one's duration in milliseconds or its error.
+ * Runs in the network namespace of a host, a worker or a pod (`node probe.ts JSON`). It runs the given probes and
+ * prints, as JSON, each one's duration in milliseconds or its error.
  */
 import { Resolver } from 'node:dns/promises';
 import { connect } from 'node:net';

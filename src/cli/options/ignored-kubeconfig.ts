@@ -1,4 +1,7 @@
-/** Warns before a command runs if it ignores `KUBECONFIG`; see `reach/confirm-cluster.ts`. */
+/**
+ * Before a command runs, warns if it will ignore a `KUBECONFIG` that names another cluster or user; see
+ * `reach/confirm-cluster.ts`.
+ */
 import type { Command } from 'commander';
 import { fullName } from './command-tree.ts';
 import { onlyReads } from './read-only-commands.ts';

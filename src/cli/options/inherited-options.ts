@@ -1,6 +1,7 @@
 /**
- * Rejects a parent command's options that the subcommand does not use, which Commander would accept. Without this
- * check, `trimast --kubeconfig prod down --purge` would purge the local cluster.
+ * Rejects a parent command's options that the subcommand does not use, which Commander would accept. Commands that
+ * select no cluster only warn. Without this check, `trimast --kubeconfig prod down --purge` would purge the local
+ * cluster.
  */
 import type { Command, Option } from 'commander';
 import { CliError } from '../cli-error.ts';

@@ -2,8 +2,8 @@ import type { Command } from 'commander';
 import { allCommands } from './command-tree.ts';
 
 /**
- * Makes an unknown `-o` format an error on every command. A declaration lists its formats as its description, as in
- * `.option('-o, --output <format>', 'json or yaml')`, or sets its own choices.
+ * Makes an unknown `-o` format an error. It applies to options whose description lists the formats, as in `.option('-o,
+ * --output <format>', 'json or yaml')`. Other options must set their own choices.
  */
 export function restrictOutputFormats(program: Command): void {
   for (const option of allCommands(program).flatMap((command) => command.options)) {

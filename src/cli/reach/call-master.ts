@@ -8,14 +8,19 @@ import type { Identity, ReachedCluster, ReachedMaster } from './reached-cluster.
 
 const searchMs = 8_000;
 const callTimeoutMs = 30_000;
-/** A call is abandoned after these timeouts if the master hangs or loses power. */
+/** Keepalive pings end a call early if the master hangs or loses power. */
 const keepalive = { 'grpc.keepalive_time_ms': 10_000, 'grpc.keepalive_timeout_ms': 10_000 };
 
 export type ClusterClient = GrpcClient<typeof ClusterService>;
-/** `except` prefers the leader, but avoids the master with this member ID. */
+/**
+ * Which master to call if there is a choice. `except` prefers the leader, but avoids the master with this member ID.
+ */
 export type Preference = 'leader' | 'follower' | { readonly except: number };
 
-/** Runs `action` against one master that is up. @throws CliError with the reason that the master gave */
+/**
+ * Runs `action` against one master that is up.
+ * @throws CliError if no master responds, or with the reason for a failed gRPC call
+ */
 export async function callMaster<T>(
   reached: ReachedCluster,
   preference: Preference,
@@ -78,7 +83,8 @@ async function chooseMaster(reached: ReachedCluster, preference: Preference): Pr
     while (answers.size === 0 && performance.now() < deadlineMs) answers = await questions.askAll();
     const leader = leaderOf(answers.values());
     const leading = (status: MasterStatus) => status.name === leader?.name;
-    // Sorts the masters, most up to date first. A caller that prefers a follower spares the leader the work.
+    // Learners are left out, and the most up-to-date voter comes first. A caller that prefers a follower spares the
+    // leader the work.
     const candidates = [...answers.values()].filter((status) => status.role !== 'learner');
     candidates.sort((a, b) => b.appliedIndex - a.appliedIndex);
     const isPreferred = (status: MasterStatus) => (preference === 'follower' ? !leading(status) : leading(status));

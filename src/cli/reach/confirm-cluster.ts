@@ -1,6 +1,7 @@
 /**
- * A local cluster, and the cluster of this master, take precedence over `KUBECONFIG`. Users of kubectl expect the
- * opposite, so a command says when it ignores the variable, and asks on a terminal before it writes.
+ * The default local cluster, and the cluster of this host's master, take precedence over `KUBECONFIG`. Users of kubectl
+ * expect the opposite, so a command warns if the variable names another cluster or user, and asks on a terminal before
+ * it writes.
  */
 import { createInterface } from 'node:readline/promises';
 import { type ClusterAccess, loadKubeconfig } from '../../client/kubeconfig.ts';

@@ -13,7 +13,7 @@ const meanings: Readonly<Record<string, string>> = {
   CERT_NOT_YET_VALID: 'its certificate is not valid yet: compare the clocks',
   ERR_TLS_CERT_ALTNAME_INVALID: 'its certificate does not name this address',
 };
-/** OpenSSL's codes for a certificate that the trusted CA did not sign. */
+/** OpenSSL's codes for a certificate that does not chain to a trusted CA. */
 const foreignCodes = new Set([
   'SELF_SIGNED_CERT_IN_CHAIN',
   'DEPTH_ZERO_SELF_SIGNED_CERT',
@@ -39,7 +39,10 @@ export function explainFailure(error: unknown, { cert }: Pick<Identity, 'cert'> 
   return last;
 }
 
-/** Whether the failure is caused by the client's credentials or CA, and not by the master. */
+/**
+ * Whether the master rejected the client's credentials or permissions, or the client's CA does not match the master's
+ * certificate.
+ */
 export function isRefusal(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   const { reason, code, cause } = error as Error & { reason?: unknown; code?: unknown };

@@ -21,7 +21,7 @@ export interface MasterStatus {
   readonly voters?: readonly number[];
   /** The reason why the master does not serve. */
   readonly problem?: string;
-  /** Warnings about a slow disk or bad network links. */
+  /** Warnings, such as for a slow disk, bad network links or a nearly full store. */
   readonly warnings?: readonly string[];
   /** Describes what fills the store, once it reaches 80 % of its limit. It is also among the warnings. */
   readonly spaceWarning?: string;
@@ -29,7 +29,7 @@ export interface MasterStatus {
   readonly backups?: ScheduleState;
   /** Known problems of other masters, by member ID. */
   readonly problems?: Readonly<Record<string, string>>;
-  /** The addresses of all masters. Masters of an earlier version omit this. */
+  /** The addresses of the masters that this one knows. Masters of an earlier version omit this. */
   readonly members?: readonly ReachedMaster[];
 }
 
@@ -73,7 +73,7 @@ export class MasterQuestions {
     return new Map(answers.filter((entry): entry is [string, MasterStatus] => entry[1] !== undefined));
   }
 
-  /** The reason, for users, why each master failed its last request. */
+  /** The reason, for users, why a master's last status request failed, by master name. */
   get failures(): ReadonlyMap<string, string> {
     return this.#failures;
   }

@@ -5,7 +5,10 @@ interface Reported {
   readonly backups?: ScheduleState | undefined;
 }
 
-/** What `trimast status` prints below a master: its own warnings, and a failed or overdue state backup. */
+/**
+ * Returns the warnings that `trimast status` prints below a master: its own, and any about the state backups, such as a
+ * failed or overdue one.
+ */
 export function warningsOf({ warnings = [], backups }: Reported, nowMs = Date.now()): { warnings?: readonly string[] } {
   const backup = backups && backupWarning(backups, nowMs);
   const all = [...warnings, ...(backup === undefined ? [] : [backup])];

@@ -19,7 +19,7 @@ export interface ReachedMaster {
   readonly etcdAddress?: string;
 }
 
-/** An administrator's certificate (or token) and the CA of the cluster, in PEM. */
+/** The client's credentials, such as an administrator's certificate or token, and the cluster's CA. */
 export type Identity = Omit<ClusterAccess, 'server' | 'serverName' | 'namespace'>;
 
 interface Reached {
@@ -33,13 +33,13 @@ interface Reached {
   masters(): Promise<readonly ReachedMaster[]>;
   /** Returns the server address and the current credentials for the Kubernetes API. */
   api(): Promise<ClusterAccess>;
-  /** The path of the kubeconfig, for kubectl. */
+  /** The path of the kubeconfig, for kubectl. From `KUBECONFIG`, it may be a colon-separated list. */
   readonly kubeconfig: string;
-  /** The directory with the cluster's CA and keys, or undefined if this host has none. */
+  /** The directory with the cluster's CA and keys, or undefined if the cluster is known only by a kubeconfig. */
   readonly pkiDir: string | undefined;
   /** The default backup target. */
   readonly backupsDir: string;
-  /** The masters' backup schedule. */
+  /** The masters' backup schedule. Undefined if there is none, or if the cluster is known only by a kubeconfig. */
   readonly backup: BackupConfig | undefined;
 }
 

@@ -5,7 +5,7 @@ import { loadKubeconfig } from '../../client/kubeconfig.ts';
 
 export interface RegistryLogin {
   readonly url: string;
-  /** Absent if the cluster is known only by a kubeconfig, which embeds the CA. */
+  /** Absent if the cluster is known only by a kubeconfig. */
   readonly caFile?: string;
   readonly username: string;
   /** A token for the kubeconfig's user, valid for 30 days. */

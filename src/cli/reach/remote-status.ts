@@ -72,7 +72,7 @@ export function describeMaster(
   };
 }
 
-/** Lists nodes from the master's own replica, so that it works without a quorum. */
+/** Lists nodes from the master's own replica, which takes no round trip to a quorum. */
 async function listNodes(
   master: ReachedMaster,
   { identity }: Pick<RemoteCluster, 'identity'>,

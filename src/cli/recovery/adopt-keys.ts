@@ -1,6 +1,6 @@
 /**
  * Lets masters that start from a backup read its Secrets. It finds the key that wraps the backup's data keys, and
- * rewraps them for these masters.
+ * rewraps them for these masters if necessary.
  */
 import { basename, dirname, join, resolve } from 'node:path';
 import type { MasterConfig } from '../../server/config.ts';

@@ -6,7 +6,10 @@ import type { BackupConfig } from '../../server/config.ts';
 import { CliError } from '../cli-error.ts';
 
 const minFreeBytes = 2 ** 30;
-/** Delays the first backup, so that a short-lived cluster leaves none and the first is not of an empty cluster. */
+/**
+ * Delays the first backup of the default schedule, so that a short-lived cluster leaves none and the first is not of an
+ * empty cluster.
+ */
 const firstDelayMs = 3_600_000;
 
 export interface ScheduleOptions {
@@ -37,7 +40,10 @@ export function defaultBackup(directory: string, options: ScheduleOptions, nowMs
   };
 }
 
-/** Returns `base` with the options applied. @throws CliError for options that are invalid or contradict each other */
+/**
+ * Returns `base` with the `--backup-*` options applied, or undefined for `--no-backup`.
+ * @throws CliError for options that are invalid or contradict each other
+ */
 export function applyScheduleOptions(base: BackupConfig, options: ScheduleOptions): BackupConfig | undefined {
   const usageError = (message: string) => new CliError(message, { exitCode: 2 });
   if (options.backup === false) {

@@ -1,6 +1,6 @@
 /**
- * Keeps a restore from choosing a backup that was written in a restore rehearsal, whose revision is higher than the
- * original cluster's. Pure.
+ * Keeps a restore from silently choosing a backup that was written in a restore rehearsal, whose revision is higher
+ * than the original cluster's. Pure.
  */
 import { BackupError } from '../../backup/index.ts';
 import { type EpochBackup, nameWithEpoch, newestOfEpochs, rivalEpochs } from '../../server/backup-epochs.ts';

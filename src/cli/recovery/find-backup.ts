@@ -1,6 +1,6 @@
 /**
- * Reads the backup that a restore starts from: the one that is named, or the newest intact one in a directory or
- * bucket.
+ * Reads the backup that a restore starts from: the one that is named, or the intact one with the highest revision in a
+ * directory or bucket.
  */
 import { statSync } from 'node:fs';
 import { basename } from 'node:path';
@@ -53,8 +53,8 @@ export async function readBackupFile(file: string, s3: S3Access): Promise<FoundB
 }
 
 /**
- * Reads the named backup, or the newest intact one in `place`. Only damaged backups are skipped: one that cannot be
- * fetched may be intact, and choosing an older one would lose writes.
+ * Reads the named backup, or the intact one with the highest revision in `place`. Only damaged backups are skipped: one
+ * that cannot be fetched may be intact, and choosing an older one would lose writes.
  *
  * @throws BackupError
  */

@@ -57,7 +57,7 @@ export interface SourceOptions extends PlaceOptions {
 
 /**
  * Finds the backup that `place` names or contains, and the keys that are given or stored next to it. `clusterId` and
- * `epoch` describe an existing cluster, which already has its keys.
+ * `epoch` describe an existing cluster, which already has its keys, so none are looked for next to the backup.
  *
  * @throws CliError, BackupError
  */
@@ -163,7 +163,10 @@ async function applyOptions(
   }
 }
 
-/** Returns the contents of the key files that encrypt Secrets, as named in the configuration. */
+/**
+ * Returns the contents of the key files that may wrap the data keys for Secrets: the service account key and the
+ * encryption key.
+ */
 function keysForSecrets(keys: KeysFile): string[] {
   const { serviceAccountKeyFile, apiServer } = keys.config as Partial<MasterConfig>;
   return [serviceAccountKeyFile, apiServer?.encryption?.keyFile].flatMap((path) => contentIn(keys, path) ?? []);

@@ -53,8 +53,8 @@ export function clusterKeysName(clusterId: string): string {
 }
 
 /**
- * Renders the keys file, including the cluster's stored settings. `elsewhere` lists files that the configuration names
- * but that are not included.
+ * Renders the keys file, including this master's copy of the stored settings. `elsewhere` lists files that the
+ * configuration names but that are not included.
  */
 export function exportKeys(config: MasterConfig): { readonly text: string; readonly elsewhere: readonly string[] } {
   const { config: shared, files, elsewhere } = sharedConfiguration(withLocalCopy(config));
@@ -67,7 +67,7 @@ export function contentIn({ files }: KeysFile, path: string | undefined): string
   return file && Buffer.from(file.content, 'base64').toString('utf8');
 }
 
-/** Returns the name of the keys file, and the files that the user must keep separately. */
+/** Writes the keys file next to the backup. Returns its name, and the files that the user must keep separately. */
 export async function writeKeys(
   target: BackupTarget,
   backup: string,

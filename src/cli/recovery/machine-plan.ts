@@ -4,7 +4,7 @@ import type { FolderReport } from '../../server/offline/state-folder.ts';
 /** Another master, and what it reports. */
 export interface OtherMaster {
   readonly name: string;
-  /** Undefined if the master does not respond or has no data. */
+  /** Undefined if the master does not respond, or is not a voter with data. */
   readonly answer: { readonly lastIndex: number } | undefined;
 }
 

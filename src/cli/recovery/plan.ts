@@ -16,7 +16,7 @@ export type RecoveryPlan =
   | {
       readonly type: 'recover';
       readonly from: Candidate;
-      /** Masters whose state is not used. */
+      /** All masters except the one whose data is chosen. */
       readonly discarded: readonly Candidate[];
       /** The warnings to show before the confirmation. */
       readonly losses: readonly string[];
@@ -24,14 +24,15 @@ export type RecoveryPlan =
 
 const isCurrent = ({ setAsideReason }: Candidate): boolean => setAsideReason === undefined;
 
-/** Data of another epoch or cluster counts as lost, like a directory that is missing or damaged. */
+/** Returns the intact data of this cluster and epoch. Any other data counts as lost. */
 function usableOf(candidates: readonly Candidate[], raftClusterId: string): Candidate[] {
   return candidates.filter(({ state, identity }) => state === 'ok' && identity?.clusterId === raftClusterId);
 }
 
 /**
- * Chooses the data in `fromDir`, or else the most up to date; current data wins a tie. Neither field is set if no data
- * is usable.
+ * Chooses the data in `fromDir`, or else the most up to date; current data wins a tie. Returns a refusal if `fromDir`
+ * is unusable or, without `fromDir`, if a newer version wrote some of the data. Otherwise, if no data is usable,
+ * neither field is set.
  */
 export function chooseSource(
   candidates: readonly Candidate[],

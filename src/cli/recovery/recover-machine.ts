@@ -62,7 +62,7 @@ export async function recoverMachine(reached: MachineCluster, options: RecoverMa
       await beginOnMachine(reached, services, state, epoch, progress);
       done = true;
     } finally {
-      // Restarts the master if it was running and no recovery took place.
+      // Restarts the master if it was running and the recovery was declined or failed.
       if (!done && wasRunning) await services.start('master');
     }
     return true;
@@ -70,7 +70,11 @@ export async function recoverMachine(reached: MachineCluster, options: RecoverMa
   if (begun) await sayHowOthersJoin(machineCluster(paths), progress);
 }
 
-/** If no data is usable, returns the current data, so that the plan reports what is wrong with it. @throws CliError */
+/**
+ * Chooses the data to recover from. If none is usable, it usually returns the current data, so that the plan reports
+ * what is wrong with it.
+ * @throws CliError
+ */
 function choose(
   candidates: readonly Candidate[],
   clusterId: string,

@@ -6,7 +6,10 @@ import { asksForSchedule, isBucket, type ScheduleOptions } from './backup-schedu
 export interface RestoredSettings {
   /** The old masters' configuration, with the stored settings that `init` must check or put into certificates. */
   readonly config: Partial<MasterConfig>;
-  /** The settings to remove from the state, because they would override what `init` writes to master.json. */
+  /**
+   * The settings to remove from the state, because they would override what `init` writes to master.json, or belong to
+   * a different cluster.
+   */
   readonly unset: readonly string[];
 }
 

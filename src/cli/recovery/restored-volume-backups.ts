@@ -33,8 +33,8 @@ const policyKey = { name: policyName };
 const isSamePlace = (one: string, other: string) => one.replace(/\/+$/, '') === other.replace(/\/+$/, '');
 
 /**
- * Returns the settings to try, best first. The saved credentials come before those of the keys file, which nodes should
- * not get. Pure.
+ * Returns the settings to try, best first. Unless the user gave credentials, the saved ones come before those that read
+ * the state backup, which may come from the keys file and should not reach nodes. Pure.
  */
 export function candidatesFor(saved: Bucket, { bucket, credentials, scheduledTo }: RestoreSource): Bucket[] {
   const withKeys = ({ to, s3 }: Bucket, keys = saved.s3.credentials) => ({ to, s3: { ...s3, credentials: keys } });
@@ -74,8 +74,8 @@ export async function adaptVolumeBackups(
 }
 
 /**
- * Warns if the bucket has volume backups although the restored state predates them, and so has neither their settings
- * nor their password.
+ * Warns if the bucket has volume backups although the restored state has no backup policy, and so has neither their
+ * settings nor their password.
  */
 async function unknownRepository({ bucket }: RestoreSource): Promise<string[]> {
   const { found } = await firstWithRepository(bucket ? [bucket] : []);

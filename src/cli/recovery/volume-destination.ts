@@ -7,8 +7,8 @@ import type { Bucket } from '../../server/backup-destination/volume-access.ts';
 import type { BackupConfig } from '../../server/config.ts';
 
 /**
- * Returns undefined if credentials are missing: a local cluster's masters may have got them from an environment that
- * this shell lacks.
+ * Returns the bucket of the state backups. Undefined if they do not go to a bucket, or if its settings are incomplete
+ * here: a local cluster's masters may have got credentials from an environment that this shell lacks.
  */
 export function knownStateBucket(scheduled: BackupConfig | undefined): Bucket | undefined {
   try {
@@ -20,8 +20,9 @@ export function knownStateBucket(scheduled: BackupConfig | undefined): Bucket | 
 }
 
 /**
- * Fields that are not given come from the first of `known` that is in the same bucket. The endpoint and region of the
- * `saved` place change only by an option, because the environment of a shell may be meant for other storage.
+ * Fields that are not given come from the environment or from the first of `known` that is in the same bucket. The
+ * endpoint and region of the `saved` place change only by an option, because the environment of a shell may be meant
+ * for other storage.
  *
  * @throws BackupError invalid
  */

@@ -1,6 +1,6 @@
 /**
- * Upgrades a multi-host cluster by restarting its masters and agents one at a time with the installed version. Each
- * must be healthy before the next restarts. After a failure, the rest are left alone.
+ * Upgrades a multi-host cluster by restarting its masters and Ready agents one at a time with the installed version.
+ * Each must be healthy before the next restarts. After a failure, the rest are left alone.
  */
 import { HttpsTransport } from '../../client/https-transport.ts';
 import type { Progress } from '../progress.ts';

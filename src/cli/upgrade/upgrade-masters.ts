@@ -18,7 +18,10 @@ const answerTimeoutMs = 10_000;
  */
 const firstTimeoutMs = 30_000;
 
-/** Restarts followers first. @throws CliError when a master does not become healthy again */
+/**
+ * Restarts the masters, followers first.
+ * @throws CliError if the masters are not all healthy in time, before or after a restart, or if a restart request fails
+ */
 export async function upgradeMasters(
   reached: ReachedCluster,
   { all, timeoutMs }: UpgradeRequest,

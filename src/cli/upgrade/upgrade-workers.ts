@@ -13,7 +13,7 @@ const answerTimeoutMs = 10_000;
 
 /**
  * Restarts only the agents; pods keep running. Nodes that are not Ready are skipped.
- * @throws CliError when a node does not become Ready again
+ * @throws CliError if a restart request fails, or a node does not become Ready again
  */
 export async function upgradeWorkers(
   api: Api,

@@ -1,4 +1,7 @@
-/** Warns about doubtful backups that a restore has chosen, and blocks a default choice that looks wrong. */
+/**
+ * Warns about doubtful backups that a restore has chosen, and requires confirmation for a default choice that looks
+ * wrong.
+ */
 import type { Restorable, StoredVolume } from '../../backup/volumes/catalog.ts';
 import { describeCluster } from '../../backup/volumes/ownership.ts';
 import {
@@ -49,7 +52,7 @@ export function warningsOf({ backup, rivals = [] }: PlannedRestore, stored: read
 
 interface Doubt {
   readonly text: string;
-  /** Whether the doubt blocks the restore. Otherwise it is only a warning. */
+  /** Whether the restore needs confirmation because of this doubt. Otherwise it is only a warning. */
   readonly holdsBack: boolean;
 }
 
@@ -94,7 +97,8 @@ export function unrecordedWarnings(
 }
 
 /**
- * Returns the restores that may proceed. A doubtful one needs confirmation at a terminal, which `--yes` does not give.
+ * Prints the warnings, and returns the restores that may proceed. One with a blocking doubt needs confirmation at a
+ * terminal, which `--yes` does not give. A dry run returns all.
  */
 export async function confirmChoices(
   planned: readonly PlannedRestore[],

@@ -1,4 +1,7 @@
-/** The notes about volume backups that `trimast config set` prints after the state backup target has changed. */
+/**
+ * The notes about volume backups that `trimast config set` prints after the state backups' destination or S3 settings
+ * have changed.
+ */
 import { backupResources, policyName, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { bucketOf, isSameBucket } from '../../backup/s3/merge-settings.ts';
 import { orMissing } from '../../backup/volumes/context.ts';

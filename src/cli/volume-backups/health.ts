@@ -12,7 +12,7 @@ import type { ReachedCluster } from '../reach/index.ts';
 const timeoutMs = 3_000;
 const maxPrintedProblems = 20;
 
-/** Returns undefined if volume backups are off or the API cannot be read. */
+/** Returns undefined if there is nothing to report, as when volume backups are off, or if the API cannot be read. */
 export async function readBackupHealth(reached: ReachedCluster): Promise<VolumeBackupHealth | undefined> {
   let client: HttpClient | undefined;
   try {
@@ -29,7 +29,8 @@ export async function readBackupHealth(reached: ReachedCluster): Promise<VolumeB
     );
     return { ...health, problems: [...health.problems, ...held] };
   } catch {
-    // The masters' rows already explain an unresponsive API, and older masters lack these kinds.
+    // Read errors are not shown: the masters' rows already explain an unresponsive API, and older masters lack these
+    // kinds.
     return undefined;
   } finally {
     client?.close();

@@ -18,8 +18,8 @@ export function renderBackups(backups: readonly StoredVolume[], isWide: boolean)
 }
 
 /**
- * Returns notes that name the unverified, live and foreign backups. `backups` is oldest first, and `cluster` is this
- * cluster's identity.
+ * Returns notes that name the unverified backups, those taken live, and those from another cluster or a later epoch.
+ * `backups` is oldest first, and `cluster` is this cluster's identity.
  */
 export function listNotes(backups: readonly StoredVolume[], cluster: string | undefined): string[] {
   const note = (what: string, applies: (backup: StoredVolume) => boolean) => {

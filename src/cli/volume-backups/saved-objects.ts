@@ -13,8 +13,8 @@ import { printNote } from './follow.ts';
 import { withRestic } from './read-cluster.ts';
 
 /**
- * Returns the saved objects by claim. A copy under another name gets none, because its labels would make it part of the
- * original's release.
+ * Returns the saved objects of the claims that must be recreated, by claim key. A copy under another name gets none,
+ * because its labels would make it part of the original's release.
  */
 export function readObjects(repository: Repository, restores: readonly PlannedRestore[]) {
   return withRestic(repository, async (options) => {

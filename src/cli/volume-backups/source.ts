@@ -35,7 +35,7 @@ export interface SourceOptions {
 
 export interface Source {
   readonly repository: Repository;
-  /** Absent for the cluster's own repository. `data` has the form of a Secret's data. */
+  /** Set only with `--from`: the repository's location and credentials. `data` has the form of a Secret's data. */
   readonly foreign?: Pick<VolumeBackupPolicy['spec'], 'to' | 's3'> & { readonly data: Record<string, string> };
 }
 

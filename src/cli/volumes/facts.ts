@@ -42,8 +42,8 @@ export interface VolumeFacts {
 }
 
 /**
- * Reads all namespaces if `namespace` is absent, and queries nodes for usage if `hasUsage` is set. Claims and pods must
- * be readable. Other resources count as empty if they are forbidden or not served.
+ * Reads all namespaces if `namespace` is absent, and queries nodes for usage unless `hasUsage` is false. Claims and
+ * pods must be readable. Other resources count as empty if they are forbidden or not served.
  */
 export async function readFacts(client: HttpClient, namespace?: string, hasUsage = true): Promise<VolumeFacts> {
   const all = <T extends TypedObject>(resource: GroupVersionResource, within?: string) =>

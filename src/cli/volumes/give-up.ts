@@ -35,7 +35,7 @@ interface SavedClaim {
 
 export interface Loss {
   readonly node: string;
-  /** Whether the node responds. If so, only the volumes that it reports missing are lost. */
+  /** Whether the node is Ready. If so, only the volumes that it reports missing are lost. */
   readonly isReachable?: boolean;
   readonly volumes: readonly PersistentVolume[];
   readonly claims: readonly PersistentVolumeClaim[];
@@ -68,7 +68,10 @@ export function planLoss(node: string, facts: VolumeFacts): Loss {
   };
 }
 
-/** Returns the volumes that may be given up now. Pure. */
+/**
+ * Returns what may be given up: everything on a lost node, or only the volumes whose data a reachable node reports
+ * missing. Pure.
+ */
 export function planGiveUp(node: string, facts: VolumeFacts): Loss {
   if (homeOn(node, facts.nodes).problem) return planLoss(node, facts);
   const volumes = facts.volumes.filter((volume) => dataProblemOf(volume) === 'DataMissing');
@@ -117,7 +120,8 @@ export function savedClaimOf({ metadata, spec }: PersistentVolume): PersistentVo
 export async function giveUp(client: HttpClient, loss: Loss, tell: (line: string) => void): Promise<void> {
   const { claims, pods, volumes, snapshots, contents, pendingClaims = [] } = loss;
   for (const claim of pendingClaims) await recreate(client, claim, tell);
-  // Sets the reclaim policy to Retain, so that data that reappears later is kept as an orphaned volume.
+  // Sets the reclaim policy to Retain, so that data that reappears later is kept as an orphaned volume. The same patch
+  // saves the claim's replacement on the volume.
   for (const volume of volumes) {
     const claim = claims.find(({ spec }) => spec?.volumeName === volume.metadata?.name);
     const saved = claim ? { annotations: { [savedClaimAnnotation]: savedClaimText(claim) } } : {};
@@ -144,7 +148,7 @@ async function recreate(client: HttpClient, claim: PersistentVolumeClaim, tell: 
   const outcome = await client.create(resources.persistentVolumeClaims, claim).then(
     () => 'made anew, empty',
     (error: unknown) => {
-      // The pods' controller has already recreated the claim.
+      // The claim was already recreated, usually by its pods' controller.
       if (isReason(error, 'AlreadyExists')) return 'is there anew, empty';
       if (isReason(error, 'NotFound')) return 'not recreated, because its namespace no longer exists';
       throw error;
@@ -174,7 +178,7 @@ async function forget(client: HttpClient, resource: GroupVersionResource, object
   await patch(client, resource, object, { finalizers: null });
 }
 
-/** Does nothing if the object is gone or replaced. */
+/** Merge-patches a cluster-scoped object. Does nothing if the object is gone or replaced. */
 async function patch(
   client: HttpClient,
   resource: GroupVersionResource,

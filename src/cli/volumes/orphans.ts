@@ -26,8 +26,8 @@ export interface ClaimName {
 }
 
 /**
- * Returns the orphaned volumes that the leader reports. That report may lag, so volumes that have since got a
- * PersistentVolume or a claim are omitted.
+ * Returns the orphaned volumes that the leader reports. That report may lag, so volumes that have a PersistentVolume,
+ * or that a claim is provisioning or moving, are omitted.
  */
 export function findOrphans({ csiNodes, volumes, claims }: VolumeFacts): Orphan[] {
   // While a volume is moved or restored, one of its two copies has no PersistentVolume.

@@ -15,7 +15,7 @@ export interface VolumeRow {
   /** The claim's capacity, or else its request. */
   readonly size: string;
   readonly usage?: Usage | undefined;
-  /** The node that stores the volume, or else the nodes of its pods. */
+  /** The node that stores the volume, or else the nodes of the pods that use the claim. */
   readonly nodes: readonly string[];
   readonly pods: readonly string[];
   readonly class: string;

@@ -106,7 +106,10 @@ export class SchedulerFit implements Fit {
     return 'refusedBy' in verdict ? verdict.reasons.join(', ') : undefined;
   }
 
-  /** Returns the pods that use the volumes. A terminating pod counts only until its replacement exists. */
+  /**
+   * Returns the unfinished pods that use the volumes. A terminating pod counts only while no live pod, such as its
+   * replacement, uses one of its claims.
+   */
   #usersOf(volumes: readonly WantedVolume[]): Pod[] {
     const all = this.#pods.filter((pod) => uses(pod, volumes));
     const live = all.filter(({ metadata }) => !metadata?.deletionTimestamp);
@@ -119,8 +122,8 @@ export class SchedulerFit implements Fit {
   }
 
   /**
-   * Returns the node's free space, or infinity if it has not reported yet. Its agent checks again before a transfer
-   * starts.
+   * Returns the node's free space less what this plan has reserved, or infinity if it has not reported yet. Its agent
+   * checks again before a transfer starts.
    */
   #roomOn(name: string): number {
     const { storageClasses, drivers, capacities } = this.#facts;

@@ -3,7 +3,10 @@ import { ApiError, isReason } from '../../api/status.ts';
 import type { ClusterAccess } from '../kubeconfig.ts';
 import { type CredentialSource, type Credentials, sameCredentials } from './source.ts';
 
-/** Repeating a write is safe here: the server has not executed a request that it answered with 401. */
+/**
+ * Calls `send` with the credentials. A retry after a 401 is safe even for a write, because the server has not executed
+ * the request.
+ */
 export async function withCredentials<T>(
   access: ClusterAccess,
   signal: AbortSignal | undefined,

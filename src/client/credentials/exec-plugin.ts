@@ -116,7 +116,7 @@ export class ExecPlugin implements CredentialSource {
   }
 }
 
-/** Errors never quote the output, which may hold a secret. */
+/** Parses the plugin's ExecCredential. Errors never quote the output, which may hold a secret. */
 function parseOutput(text: string, apiVersion: string | undefined): { credentials: Credentials; expiresAtMs: number } {
   let output: ExecCredential | null;
   try {

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import type { CredentialSource, Credentials } from './source.ts';
 
-/** The interval after which the files are read again, the same as in client-go. */
+/** The age at which `get` reads the files again. client-go rereads a token file at the same interval. */
 export const rereadIntervalMs = 60_000;
 
 /** The absolute paths of the credential files. A file takes precedence over the corresponding fixed credential. */
@@ -26,7 +26,7 @@ export class FileCredentials implements CredentialSource {
     };
   }
 
-  /** The credentials from the last read. */
+  /** The credentials that were last read successfully. */
   get current(): Credentials {
     return this.#current;
   }

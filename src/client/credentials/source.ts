@@ -15,8 +15,8 @@ export interface CredentialSource {
    */
   get(): Promise<Credentials>;
   /**
-   * Reports that the server returned 401 for `used`. The next `get` fetches new credentials, unless they were already
-   * replaced.
+   * Reports that the server returned 401 for `used`, so that the source fetches its credentials again. Does nothing if
+   * `used` has already been replaced.
    */
   reject(used: Credentials): void;
 }

@@ -23,7 +23,10 @@ import { findAccess } from './find-access.ts';
 import type { Kind } from './kinds.ts';
 import type { Cluster, ConnectOptions, InformerOptions, Informer as PublicInformer } from './types.ts';
 
-/** The HTTP statuses for which `informer()` fails instead of retrying. */
+/**
+ * The HTTP statuses for which `informer()` rejects, if its initial check gets one. A running informer retries every
+ * error.
+ */
 const lastingStatuses = [400, 401, 403, 404, 405, 422];
 
 /**
@@ -58,7 +61,7 @@ class ConnectedCluster extends MastersClient implements Cluster {
     this.#log = { warn: tell, error: tell } as unknown as Logger;
   }
 
-  /** Discovers the masters, and keeps following changes to them. */
+  /** Discovers the masters and keeps following changes to them, if this client may list them. */
   async findMasters(): Promise<void> {
     const { resource, ...selection } = kubernetesService;
     try {
@@ -101,8 +104,8 @@ class ConnectedCluster extends MastersClient implements Cluster {
   }
 
   /**
-   * Checks the permissions to list and to watch. With `list` alone, an informer would fill its cache but not receive
-   * watch events.
+   * Checks that the kind can be listed and watched. With permission only to list, an informer would fill its cache but
+   * not receive watch events.
    */
   async #probe(kind: Kind<TypedObject>, options: ListOptions): Promise<void> {
     const { resourceVersion } = await this.list(kind, { ...options, limit: 1 });

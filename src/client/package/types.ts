@@ -23,7 +23,10 @@ export interface ConnectOptions {
   readonly kubeconfig?: string | undefined;
   /** The kubeconfig context to use. Defaults to the current context. */
   readonly context?: string | undefined;
-  /** The user agent in audit logs, and the default field manager. Default `trimast-client`. */
+  /**
+   * The program name in the User-Agent, which appears in audit logs, and the default field manager. Default
+   * `trimast-client`.
+   */
   readonly program?: string | undefined;
   /**
    * Called for failures that the client retries automatically, such as an informer's broken watch, and when an
@@ -35,10 +38,7 @@ export interface ConnectOptions {
 export type Selection = Pick<ListOptions, 'namespace' | 'labelSelector' | 'fieldSelector'>;
 export type ListQuery = Selection & Pick<ListOptions, 'resourceVersion' | 'limit' | 'continue' | 'signal'>;
 
-/**
- * A connection to a cluster. A failed request rejects with an `ApiError` that has the Kubernetes Status, unless the
- * caller aborted it.
- */
+/** A connection to a cluster. A failed request rejects with an `ApiError`, unless the caller aborted it. */
 export interface Cluster {
   /** The namespace of the kubeconfig's context, or of the pod if its service account is used. */
   readonly namespace: string;
@@ -47,7 +47,8 @@ export interface Cluster {
   get<T extends TypedObject>(kind: Kind<T>, key: ObjectKey): Promise<T>;
   list<T extends TypedObject>(kind: Kind<T>, query?: ListQuery): Promise<ListResult<T>>;
   /**
-   * The watch closes when the master that serves it stops. Resume from the last resource version, or use an informer.
+   * The watch does not fail over: it ends or throws when the master that serves it stops. Resume from the last resource
+   * version, or use an informer.
    */
   watch<T extends TypedObject>(kind: Kind<T>, query: ListQuery): AsyncIterable<WatchEvent<T>>;
   create<T extends TypedObject>(kind: Kind<T>, object: T): Promise<T>;

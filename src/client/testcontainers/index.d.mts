@@ -1,7 +1,10 @@
 /** The type declarations of `trimast/testcontainers`. */
 import { AbstractStartedContainer, GenericContainer } from 'testcontainers';
 
-/** A whole cluster in one privileged container, by default with three masters and one worker. */
+/**
+ * A whole cluster in one container. By default, the container is privileged, and the cluster has three masters and one
+ * worker.
+ */
 export declare class TrimastContainer extends GenericContainer {
   /** `image` names an image built by `trimast package --format image`, such as `trimast:0.2.0`. */
   constructor(image: string);

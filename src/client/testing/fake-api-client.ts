@@ -394,7 +394,7 @@ export class FakeApiClient implements ApiClient {
     const result = structuredClone(old);
     if (subresource === 'status') {
       result.status = wanted.status;
-      // A status update may change annotations, but no other metadata.
+      // In this fake, a status update may change annotations, but no other metadata.
       if (wanted.metadata?.annotations) result.metadata!.annotations = wanted.metadata.annotations;
     } else if (subresource === 'scale')
       result.spec = { ...(old.spec as object), replicas: (wanted.spec as { replicas: number }).replicas };

@@ -6,7 +6,7 @@ type Json = unknown;
 const isObject = (value: Json): value is Record<string, Json> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** The merge keys that our controllers' objects need; lists under other names are replaced. */
+/** The merge keys that our controllers' objects need. `finalizers` is merged as a set, and other lists are replaced. */
 const mergeKeys: Record<string, string> = {
   containers: 'name',
   initContainers: 'name',

@@ -10,12 +10,12 @@ const timeoutMs = 300;
 /** The number of consecutive failed probes after which a node counts as silent. */
 const maxMissed = 2;
 /**
- * How long a host that refuses connections still counts as up. A host whose agent has exited keeps its load balancer
- * addresses this long, so that the agent can restart.
+ * How long a host that refuses connections still counts as up, so that its agent can restart without the probe moving
+ * its addresses.
  */
 const maxRefusedMs = 10_000;
 
-/** `refused` means that the host is up, but its agent is not listening. */
+/** The result of a probe: whether it connected, or `refused` if the host is up but its agent is not listening. */
 type Answer = boolean | 'refused';
 
 export interface ProbedNode {

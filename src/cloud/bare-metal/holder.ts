@@ -7,8 +7,9 @@ const excludeLabel = 'node.kubernetes.io/exclude-from-external-load-balancers';
 
 /**
  * Keeps the current holder while it is eligible. Otherwise picks the node with the highest hash of Service and node
- * name, which spreads Services over the nodes. With `externalTrafficPolicy: Local`, only nodes with ready endpoints are
- * eligible. Nodes that other nodes cannot reach (`cutOff`) are a last resort. Returns undefined if no node is eligible.
+ * name, which spreads Services over the nodes. Eligible nodes are healthy and not `silent`; with
+ * `externalTrafficPolicy: Local`, they also need a ready endpoint. Nodes that other nodes cannot reach (`cutOff`) are a
+ * last resort. Returns undefined if no node is eligible.
  */
 export function chooseHolder(
   service: Service,

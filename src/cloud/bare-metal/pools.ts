@@ -47,7 +47,7 @@ export function isInPools(pools: readonly Pool[], address: string): boolean {
   return pools.some((pool) => pool.family === family && value >= pool.first && value < pool.first + pool.size);
 }
 
-/** Returns the first unused address of the family, in pool order. */
+/** Returns the first unused address of the family, in pool order, or undefined if the pools are exhausted. */
 export function freeAddress(pools: readonly Pool[], family: IpFamily, used: ReadonlySet<string>): string | undefined {
   for (const pool of pools) {
     if (pool.family !== family) continue;

@@ -1,7 +1,8 @@
 /**
- * Load balancers without a cloud. An address from the operator's pools is assigned to one healthy node, its holder,
- * which announces it with ARP or NDP and distributes the traffic through its service proxy. Holders are probed
- * continuously, and the addresses of a holder that stops responding move to another node.
+ * Load balancers without a cloud, with addresses from the operator's pools. By default, an address is assigned to one
+ * healthy node, its holder, which announces it with ARP or NDP and distributes the traffic through its service proxy.
+ * Holders are probed continuously, and the addresses of a holder that stops responding move to another node. With BGP,
+ * there is no single holder.
  */
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import { canonicalAddress, familyOf, type IpFamily } from '../../api/meta/address-range.ts';
@@ -15,7 +16,10 @@ import {
 import { chooseHolder } from './holder.ts';
 import { freeAddress, isInPools, type Pool } from './pools.ts';
 
-/** Names the node that announces the Service's addresses. Agents act on this annotation. */
+/**
+ * Names the node that announces the Service's addresses, or says that they are routed with BGP. Agents act on this
+ * annotation.
+ */
 export const holderAnnotation = 'trimast.io/announced-by';
 /** The annotation's value, instead of a node name, when agents announce the addresses to routers. */
 const routedHolder = 'all nodes (BGP)';
@@ -25,7 +29,7 @@ export const bareMetalClass = 'trimast.io/bare-metal';
 
 export interface BareMetalOptions {
   readonly pools: readonly Pool[];
-  /** Returns the nodes that currently fail their probes. */
+  /** Returns the address holders that currently fail their probes. */
   silent(): ReadonlySet<string>;
   /** Returns the nodes that other nodes cannot reach, even if the masters can. */
   cutOff?(): ReadonlySet<string>;

@@ -13,7 +13,10 @@ import { changesOf, cleanupFinalizer, isHeld, planBalancer, takesTraffic } from 
 
 const serviceLabel = 'kubernetes.io/service-name';
 const pendingMs = 5_000;
-/** How long a cloud may still execute an abandoned request: a failed call, or a call by the previous leader. */
+/**
+ * How long a cloud is assumed to be able to execute an abandoned request: a failed call, or a call by the previous
+ * leader.
+ */
 const lateMs = 20_000;
 
 export interface LoadBalancerOptions {
@@ -44,7 +47,10 @@ export function loadBalancerController(
    */
   const lateUntilMs = new Map<string, number>();
   const allLateUntilMs = context.clock.monotonicMs() + lateMs;
-  /** By Service key, the input of the last completed `ensure` call. */
+  /**
+   * By Service key, the input of the last `ensure` call, if it left the load balancer ready. Used only for external
+   * load balancers.
+   */
   const settled = new Map<string, unknown>();
 
   const isWanted = (service: Service) => planBalancer(service, claim) === 'ensure';

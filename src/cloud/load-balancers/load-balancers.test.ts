@@ -11,7 +11,7 @@ const calls: string[] = [];
 let answer: LoadBalancers['ensure'];
 let its: Harness;
 let clock: ManualClock;
-/** The time after which a request of the previous leader can no longer take effect. */
+/** How long the controller assumes that a request of the previous leader may still take effect. */
 const lateMs = 20_000;
 
 const service = () => its.client.find<Service>(resources.services, key);

@@ -140,8 +140,9 @@ function conflictsOnNodes(ports: readonly string[], nodes: readonly Node[]): str
 }
 
 /**
- * Returns the addresses to publish: the cluster's virtual IP first, then those of the ready nodes that serve all
- * granted ports.
+ * Returns the addresses to publish, per IP family: the cluster's virtual IP if its holder serves all granted ports,
+ * then up to {@link maxAddresses} ready nodes that do. With the Local policy, a listed node also needs a ready
+ * endpoint.
  */
 function addressesOf(ports: readonly string[], { service, nodes, slices, settings }: NodeBalancerInput): string[] {
   const serving = nodes

@@ -1,7 +1,7 @@
 /**
- * Autoscales node groups. When pods are unschedulable, it adds all missing machines in one step; `shrinking.ts` removes
- * unneeded ones. A group's failure is reported as events on the affected pods and nodes, and does not block other
- * groups.
+ * Autoscales node groups. When pods are unschedulable, it requests the missing machines in one step, as far as the
+ * groups allow; `shrinking.ts` removes unneeded ones. A group's failure is reported as events on the affected pods and
+ * nodes, and does not block other groups.
  */
 import type { DaemonSet } from '../../api/generated/types/apps-v1.ts';
 import type { Namespace, Node, Pod } from '../../api/generated/types/core-v1.ts';
@@ -29,13 +29,13 @@ import { Shrinking, type View } from './shrinking.ts';
 const masterEndpoints = 'default/kubernetes';
 /** The only key in the work queue. */
 const everything = 'node-groups';
-/** Pods often arrive in bursts, so planning waits until no new pod has arrived for this long. */
+/** Pods often arrive in bursts, so planning waits until no further pod has become unschedulable for this long. */
 const gatherMs = 2_000;
 /** The maximum wait for a burst to end. */
 const maxGatherMs = 15_000;
 const lookAgainMs = 30_000;
 const retryMs = 5_000;
-/** How long a node must be underutilized before it may be removed. */
+/** The default for how long a node must be underutilized before it may be removed. */
 const defaultIdleMs = 10 * 60_000;
 /** A pod that is still pending after this many scale-ups triggers the next one only after an hour. */
 const maxTries = 3;

@@ -18,7 +18,7 @@ const littleUse = 0.5;
 /** The cluster autoscaler's annotations for pods and nodes. */
 const safeToEvict = 'cluster-autoscaler.kubernetes.io/safe-to-evict';
 const scaleDownDisabled = 'cluster-autoscaler.kubernetes.io/scale-down-disabled';
-/** A new pod that is not ready after this time no longer counts as starting. */
+/** A scheduled pod that is not ready this long after its creation no longer counts as starting. */
 const startMs = 2 * 60_000;
 
 /** Returns the pods that a drain must move: not finished, and not tied to the node like DaemonSet pods. */
@@ -26,7 +26,9 @@ export function movable(pods: readonly Pod[]): Pod[] {
   return pods.filter((pod) => !isFinished(pod) && !isOfNode(pod));
 }
 
-/** Returns the requested fraction of the node's CPU or memory, whichever is greater. DaemonSet pods do not count. */
+/**
+ * Returns the requested fraction of the node's CPU or memory, whichever is greater. Only {@link movable} pods count.
+ */
 export function useOf({ status }: Node, pods: readonly Pod[]): number {
   const all = toResources(status?.allocatable as Record<string, string> | undefined);
   const requests = movable(pods).map(({ spec }) => podRequests(spec!));
@@ -128,8 +130,8 @@ function budgetsOf({ metadata }: Pod, budgets: readonly PodDisruptionBudget[]): 
 
 /**
  * Returns the pods to evict from these nodes next: as many as their disruption budget allows. Without a budget, one pod
- * per controller is evicted, and the next once its replacement is ready or no longer counts as starting. The eviction
- * API may still refuse.
+ * per controller is chosen, and none while another pod of that controller, such as a replacement, is starting. The
+ * eviction API may still refuse.
  */
 export function nextToLeave(
   nodes: readonly Node[],

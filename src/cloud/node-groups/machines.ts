@@ -5,7 +5,7 @@ import type { NodeGroup } from '../provider.ts';
 
 /** A machine that has not joined after this time counts as lost. */
 export const joinMs = 15 * 60_000;
-/** Matches the taints that Kubernetes sets for node conditions. */
+/** Matches the taints that Kubernetes manages itself, such as those for node conditions and for cordoned nodes. */
 const conditionTaint = /^node\.(cloudprovider\.)?kubernetes\.io\//;
 
 export const isLeaving = ({ spec }: Node): boolean =>
@@ -21,14 +21,17 @@ export function joinedOf({ providerIds }: NodeGroup, nodes: readonly Node[]): No
   return nodes.filter(({ spec }) => spec?.providerID !== undefined && ids.has(spec.providerID));
 }
 
-/** Whether the node joined recently and may not have reported all its resources yet. */
+/**
+ * Whether the node joined recently and may not have reported all its resources yet. A node whose agent has gone silent
+ * does not count.
+ */
 export function isStarting(node: Node, nowMs: number): boolean {
   return nowMs - Date.parse(node.metadata?.creationTimestamp ?? '') < joinMs && !isSilent(node);
 }
 
 /**
- * Returns the node in its expected steady state. A node that has just joined is tainted until its agent, cloud, network
- * and drivers are ready, and does not report its devices yet.
+ * Returns the node in its expected steady state, without the taint of a pending removal. A node that has just joined is
+ * tainted until its agent, cloud, network and drivers are ready, and may not report its devices yet.
  */
 export function asExpected(node: Node, group: NodeGroup, nowMs: number): Node {
   const { metadata, spec, status } = reopened(node);
@@ -59,7 +62,7 @@ export function nextNode(group: NodeGroup, nodes: readonly Node[], name: string,
   }
   const { metadata, spec, status } = asExpected(newest, group, nowMs);
   // Keep only the taints that all ready nodes of the group share, because an operator may have tainted a single node.
-  // Taints for node conditions are dropped too.
+  // Taints that Kubernetes manages are dropped too.
   const isCommon = (taint: Taint) =>
     !conditionTaint.test(taint.key) && joined.every((one) => one.spec?.taints?.some(({ key }) => key === taint.key));
   return {

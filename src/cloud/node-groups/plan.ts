@@ -11,8 +11,8 @@ import { joinedOf } from './machines.ts';
 import { waitsForRoom } from './pods.ts';
 
 /**
- * The maximum number of planning rounds. Each round adds machines to the previous result, and late rounds add almost
- * none.
+ * The maximum number of planning rounds. Each round adds the machines that the previous result lacks, and late rounds
+ * add almost none.
  */
 const maxRounds = 20;
 /**
@@ -20,7 +20,9 @@ const maxRounds = 20;
  * first. An untested order may need more still.
  */
 const spareShare = 0.01;
-/** Prime strides for shuffling the pods: stepping by one of them visits each pod exactly once. */
+/**
+ * Prime strides for shuffling the pods. A stride visits each pod exactly once, unless it divides the number of pods.
+ */
 const strides = [7_919, 104_729, 1_299_709];
 
 /** A node group together with its recent failures. */
@@ -34,11 +36,14 @@ export interface KnownGroup extends NodeGroup {
 export interface GrowthPlan {
   /** The new size of each group that must grow. */
   readonly sizes: ReadonlyMap<string, number>;
-  /** The names of the nodes on which the plan places pending pods. */
+  /**
+   * The names of the nodes on which the plan places pending pods, including the made-up names of machines that have not
+   * joined yet.
+   */
   readonly needed: ReadonlySet<string>;
   /** The pods that fit on the new machines, each with the group that grows for it. */
   readonly helped: ReadonlyMap<Pod, string>;
-  /** The pods that fit in no group, each with the reasons of all groups. */
+  /** The pods that the plan cannot place, each with the reason why each group cannot take it. */
   readonly refused: ReadonlyMap<Pod, string>;
 }
 
@@ -47,10 +52,9 @@ export interface GrowthPlan {
  * are being drained count as available. Groups are tried in the given order, each for as long as its new machines take
  * pods. The groups are then tried again, because topology spread can make one group useful only after another has
  * grown.
- *
  * The first round packs one machine after another. The real scheduler sees all machines at once, and may spread small
  * pods over space that a large pod needs. Later rounds therefore schedule the pods in different orders with all
- * machines present, until every pod fits.
+ * machines present, until no order needs more machines or `maxRounds` is reached.
  */
 export async function planGrowth(
   groups: readonly KnownGroup[],

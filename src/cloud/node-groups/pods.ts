@@ -11,7 +11,10 @@ export function isOfNode({ metadata }: Pod): boolean {
   return metadata?.ownerReferences?.some(({ kind }) => kind === 'DaemonSet' || kind === 'Node') ?? false;
 }
 
-/** Whether the scheduler has marked the pod unschedulable and has nominated no node for it. */
+/**
+ * Whether a new machine might help the pod: the default scheduler has marked it unschedulable and has nominated no
+ * node. Terminating, DaemonSet and static pods do not count.
+ */
 export function waitsForRoom(pod: Pod): boolean {
   const { metadata, spec, status } = pod;
   const scheduled = status?.conditions?.find(({ type }) => type === 'PodScheduled');
@@ -31,14 +34,17 @@ export function isEmpty(pods: readonly Pod[]): boolean {
 }
 
 /**
- * Whether the agent may still be unmounting the volumes of a deleted pod. It confirms the deletion with a grace period
- * of 0, after which only finalizers keep the pod.
+ * Whether the agent may still be unmounting the volumes of a deleted pod. The agent confirms the deletion with a grace
+ * period of 0, after which only finalizers keep the pod.
  */
 function isTearingDown({ metadata }: Pod): boolean {
   return metadata?.deletionTimestamp !== undefined && metadata.deletionGracePeriodSeconds !== 0;
 }
 
-/** Whether the pod's deletion deadline is within `soonMs` of now. A pod that is long overdue may never terminate. */
+/**
+ * Whether the pod's deletion deadline is less than `soonMs` before or after `nowMs`. A pod that is long overdue may
+ * never terminate.
+ */
 export function endsSoon({ metadata }: Pod, nowMs: number): boolean {
   return Math.abs(Date.parse(metadata?.deletionTimestamp ?? '') - nowMs) < soonMs;
 }

@@ -5,7 +5,7 @@
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 
 const annotations = {
-  /** How long the node has been underutilized. */
+  /** How long the node has been underutilized, capped at the configured idle time. */
   idle: 'trimast.io/underused-seconds',
   /** How long the node's drain has made no progress. */
   drain: 'trimast.io/drain-waited-seconds',

@@ -1,7 +1,7 @@
 /**
  * Removes unneeded machines: those whose node has been empty for a while, and those whose few pods fit on other nodes.
  * The node is tainted first, then its pods are evicted as their disruption budgets allow. The machine is removed once
- * the node is empty and no more pods can arrive.
+ * the node is empty and has been tainted for `closedMs`.
  */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../api/generated/types/policy-v1.ts';
@@ -23,7 +23,8 @@ import { isEmpty } from './pods.ts';
 import { resumedIdleMs, savedWaitMs, waitsToSave } from './saved-waits.ts';
 
 /**
- * The delay between tainting a node and removing it, so that bindings already decided by the scheduler arrive first.
+ * The minimum time between tainting a node and removing it, so that bindings already decided by the scheduler arrive
+ * first.
  */
 const closedMs = 20_000;
 /** The interval between checks of a draining node. */
@@ -117,7 +118,7 @@ export class Shrinking {
 
   /**
    * Starts a node's timers. Saved timers are continued only in a leader's first pass: if a node becomes idle in a later
-   * pass, this leader has seen it in use.
+   * pass, this leader has usually seen it in use.
    */
   #startWaiting(node: Node, pods: readonly Pod[], nowMs: number): Idle {
     if (!isLeaving(node)) {

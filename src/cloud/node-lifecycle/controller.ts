@@ -1,6 +1,6 @@
 /**
- * Queries the cloud about the machines of NotReady nodes. Deletes the Node if its machine no longer exists, and taints
- * it if the machine is shut down.
+ * Queries the cloud about the machines of NotReady nodes. Deletes the Node once it is certain that the machine no
+ * longer exists. If the machine is shut down, taints the Node until it is ready again.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -22,7 +22,7 @@ export function cloudNodeLifecycleController(
 ): Runnable {
   const kind = { resource: resources.nodes, kind: 'Node', component: 'cloud-node-lifecycle-controller' };
   const loop = new ControlLoop<Node>(context, kind);
-  /** By node UID, the time at which the cloud first reported the machine as gone. */
+  /** By node UID, the time since which the cloud has continuously reported the machine as gone. */
   const goneSinceMs = new Map<string, number>();
   loop.watches<Node>(resources.nodes, ({ object, isGone }) => {
     if (isGone || isReady(object)) goneSinceMs.delete(object.metadata!.uid!);

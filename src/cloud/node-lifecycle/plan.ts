@@ -1,23 +1,26 @@
 /**
- * Decides what to do with a NotReady Node. It is deleted only if the cloud keeps reporting its machine as gone for a
- * while, and also reports the machine of a ready node as running. A cloud that sees no machines at all (wrong account,
- * lost permission) therefore deletes no Node. Pure.
+ * Decides whether to taint, untaint or delete a Node, given the state of its machine. A NotReady Node is deleted only
+ * if the cloud keeps reporting its machine as gone for a while, and also reports the machine of a ready node as
+ * running. A cloud that sees no machines at all (wrong account, lost permission) therefore deletes no Node. Pure.
  */
 import type { Node, Taint } from '../../api/generated/types/core-v1.ts';
 import type { Machine } from '../provider.ts';
 
-/** Set on a Node whose machine exists but is shut down. */
+/** Added to a NotReady Node whose machine is shut down, and removed when the Node is ready again. */
 export const shutdownTaint: Taint = { key: 'node.cloudprovider.kubernetes.io/shutdown', effect: 'NoSchedule' };
 /**
- * How long the cloud must report a machine as gone before its Node is deleted. It is longer than a cloud takes to list
- * a new machine.
+ * How long the cloud must report a machine as gone before its Node is deleted. A cloud may take some seconds to list a
+ * new machine.
  */
 export const certainAfterMs = 20_000;
 
 export interface Observation {
   readonly node: Node;
   readonly machine: Machine | undefined;
-  /** The machine of a ready Node. Undefined if there is no ready Node or the cloud did not report its machine. */
+  /**
+   * The machine of one ready Node that has a provider ID. Undefined if there is no such Node or the cloud did not
+   * report its machine.
+   */
   readonly witness: Machine | undefined;
   /** How long the cloud has continuously reported the machine as gone. */
   readonly goneForMs: number;

@@ -1,6 +1,6 @@
 /**
- * Initializes each Node with the cloud's data about its machine: provider ID, addresses, zone, region and instance
- * type. A taint keeps pods off the node until then.
+ * Initializes each Node that has the `uninitialized` taint with the cloud's data about its machine, such as provider
+ * ID, addresses, zone and instance type, and then removes the taint. Afterwards it keeps the addresses up to date.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -9,7 +9,7 @@ import { ControlLoop, type Runnable } from '../../controllers/runtime/control-lo
 import type { Cloud, MachineFinder } from '../cloud.ts';
 import { identityOf, isOfCloud, isUninitialized, type NodePlan, planNode } from './plan.ts';
 
-/** The number of concurrent workers. Their machine lookups are batched into one call. */
+/** The number of concurrent workers. Concurrent machine lookups are batched. */
 const workers = 100;
 /** Nodes are refreshed periodically because a machine's addresses can change. */
 const refreshMs = 5 * 60_000;

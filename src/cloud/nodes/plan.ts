@@ -76,8 +76,8 @@ function labelsOf({ metadata }: Node, { zone, region, type, labels = {} }: Machi
 }
 
 /**
- * Returns the node's addresses, or an error message. The addresses on which the agent listens come first, and replace
- * all others of the same type.
+ * Returns the node's addresses, or an error message. If the agent has annotated the Node with its listen addresses,
+ * those come first and replace all others of the same type.
  */
 function addressesOf({ metadata, status }: Node, ofMachine: readonly NodeAddress[]): NodeAddress[] | string {
   const plain = ofMachine.map(({ type, address }) => ({ type, address }));

@@ -25,7 +25,7 @@ export function toAddresses(addresses: readonly NodeAddress[] = []) {
   return addresses.map(({ type, address }) => ({ type: addressTypes[type] ?? Type.UNSPECIFIED, address }));
 }
 
-/** Drops addresses of unknown types. */
+/** Drops addresses that are empty or of an unknown type. */
 export function fromAddresses(addresses: readonly wire.Address[]): NodeAddress[] {
   return addresses.flatMap(({ type, address }) => {
     const name = addressNames.get(type);
@@ -37,7 +37,7 @@ export function toIdentity({ name, providerId, addresses }: NodeIdentity) {
   return { name, providerId: providerId ?? '', addresses: toAddresses(addresses) };
 }
 
-/** Returns undefined if the machine's state is unspecified. */
+/** Returns undefined if the machine's state is unspecified or unknown. */
 export function fromMachine(machine: wire.Machine): Machine | undefined {
   const { node, providerId, addresses, zone, region, type, labels } = machine;
   const state = states.get(machine.state);

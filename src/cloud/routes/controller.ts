@@ -1,6 +1,6 @@
 /**
- * Reconciles the cloud's pod routes with the nodes. It handles all routes in one pass, because clouds only list them
- * together.
+ * Reconciles the cloud's pod routes with the nodes, and sets each node's NetworkUnavailable condition. It handles all
+ * routes in one pass, because clouds only list them together.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Node } from '../../api/generated/types/core-v1.ts';

@@ -12,7 +12,7 @@ export interface RoutePlan {
 export const podRangesOf = ({ spec }: Node): readonly string[] =>
   spec?.podCIDRs ?? (spec?.podCIDR ? [spec.podCIDR] : []);
 
-/** `podCidr` holds the cluster's pod ranges, comma-separated. Routes outside these ranges are left unchanged. */
+/** `podCidr` holds the cluster's pod ranges, comma-separated. Routes outside these ranges are never deleted. */
 export function planRoutes(nodes: readonly Node[], routes: readonly Route[], podCidr: string): RoutePlan {
   const ranges = podCidr.split(',').flatMap((cidr) => usableRange(cidr.trim()) ?? []);
   const wanted = new Map(nodes.flatMap((node) => podRangesOf(node).map((cidr) => [cidr, routeTo(node, cidr)])));

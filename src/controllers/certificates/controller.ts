@@ -1,4 +1,7 @@
-/** Approves the client certificate requests of nodes, signs approved requests, and deletes old requests. */
+/**
+ * Approves the client certificate requests of nodes, signs or fails approved requests for the built-in signers, and
+ * deletes old requests.
+ */
 import { X509Certificate } from 'node:crypto';
 import type { CertificateSigningRequest } from '../../api/generated/types/certificates-v1.ts';
 import type { ControllerContext } from '../runtime/context.ts';

@@ -4,9 +4,9 @@ import type { RequestedCertificate } from './signers.ts';
 import { isNodeClient, signers } from './signers.ts';
 
 const hourMs = 3_600_000;
-/** Like Kubernetes, keeps decided requests for an hour and pending ones for a day. */
+/** How long requests are kept: an hour after the decision, or a day while pending, as in Kubernetes. */
 const keepMs = { decided: hourMs, pending: 24 * hourMs } as const;
-/** Upstream's `--cluster-signing-duration`. */
+/** The default and maximum lifetime of an issued certificate, like `--cluster-signing-duration` in Kubernetes. */
 export const defaultDurationMs = 365 * 24 * hourMs;
 
 export type Step =

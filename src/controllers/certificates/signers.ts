@@ -58,7 +58,10 @@ function within(usages: readonly string[], allowed: readonly string[], ...needed
   return fits ? undefined : `usages did not match ${JSON.stringify(allowed)}`;
 }
 
-/** Whether this is a well-formed request for a node's client certificate, which qualifies for automatic approval. */
+/**
+ * Whether this is a well-formed request for a node's client certificate. Such a request is approved automatically if
+ * the requestor is authorized.
+ */
 export function isNodeClient(
   signerName: string,
   certificate: RequestedCertificate,

@@ -1,4 +1,7 @@
-/** Creates Jobs according to the schedule of their CronJob. */
+/**
+ * Creates Jobs according to the schedule of their CronJob, and deletes those that are replaced or exceed the history
+ * limits.
+ */
 import type { CronJob, Job } from '../../api/generated/types/batch-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';

@@ -119,7 +119,7 @@ function statusOf(
   };
 }
 
-/** Returns events for active Jobs that have finished or disappeared. */
+/** Returns events for the Jobs in `status.active` that have finished or disappeared. */
 function endings({ status }: CronJob, jobs: readonly Job[]): CronJobEvent[] {
   return (status?.active ?? []).flatMap(({ uid, name }): CronJobEvent[] => {
     const job = jobs.find(({ metadata }) => metadata?.uid === uid);

@@ -7,7 +7,7 @@ import type { CronField, Schedule } from '../../api/kinds/cron-job/schedule.ts';
 const minuteMs = 60_000;
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
-/** A date such as February 29 comes at least once in eight years. */
+/** How far ahead to search for a start. The rarest date, February 29, comes at least once in eight years. */
 const searchedMs = (8 * 366 + 1) * dayMs;
 const maxZones = 500;
 
@@ -37,7 +37,10 @@ export function isKnownZone(zone: string): boolean {
   }
 }
 
-/** Returns the first start after `afterMs`, in milliseconds since 1970, or undefined if there is none (February 30). */
+/**
+ * Returns the first start after `afterMs`, in milliseconds since 1970, or undefined if the schedule is never due, as
+ * with February 30.
+ */
 export function nextStart(schedule: Schedule, zone: string, afterMs: number): number | undefined {
   if ('everyMs' in schedule) return Math.floor(afterMs / 1_000) * 1_000 + schedule.everyMs;
   const [minutes, hours, monthDays, months, weekDays] = schedule.fields as [
@@ -72,7 +75,7 @@ export function nextStart(schedule: Schedule, zone: string, afterMs: number): nu
 export interface DueStart {
   /** The latest due start, or undefined if none has been due since `sinceMs`. */
   readonly lastMs: number | undefined;
-  /** The number of missed starts before `lastMs`, capped at 101. */
+  /** The number of missed starts before `lastMs`. If there are 100 or more, it is 101. */
   readonly missed: number;
   readonly nextMs: number | undefined;
 }

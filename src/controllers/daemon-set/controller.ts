@@ -1,4 +1,4 @@
-/** Keeps one pod of each DaemonSet on every eligible node. */
+/** Keeps one pod of each DaemonSet on every eligible node, and rolls out changes to the pod template. */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { DaemonSet } from '../../api/generated/types/apps-v1.ts';

@@ -15,7 +15,7 @@ const always = (name: string, effect: string): Toleration => ({
   operator: 'Exists',
   effect,
 });
-/** Tolerations added to every daemon pod, so that it stays on an unhealthy or cordoned node. */
+/** Tolerations added to every daemon pod, so that it can start or stay on an unhealthy or cordoned node. */
 const added: readonly Toleration[] = [
   always('not-ready', 'NoExecute'),
   always('unreachable', 'NoExecute'),

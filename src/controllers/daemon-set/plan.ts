@@ -35,7 +35,7 @@ export interface DaemonSetPlan {
 /** A node's placement and pods. */
 export interface NodeState extends Placement {
   readonly name: string;
-  /** Includes terminating pods. Oldest first. */
+  /** Includes terminating pods. Bound pods come first, then older ones before newer ones. */
   readonly pods: readonly Pod[];
 }
 
@@ -123,8 +123,8 @@ function keepOnePodEach(
 }
 
 /**
- * Returns the pods to delete from `running`, which is sorted oldest first. An old and a new pod may coexist until the
- * new one is available or the old one is not ready.
+ * Returns the pods to delete from `running`, which is sorted by `oldestFirst`. An old and a new pod may coexist until
+ * the new one is available or the old one is not ready.
  */
 function surplusOf(running: readonly Pod[], { isUpToDate: isNew, isAvailable }: PodView): Pod[] {
   if (running.length < 2) return [];

@@ -1,6 +1,6 @@
 /**
- * Picks the next pods to replace, within maxUnavailable or maxSurge. Unavailable pods are replaced first, regardless of
- * the limit. Pure.
+ * Picks the next outdated pods to replace, within maxUnavailable or maxSurge. Those that are unavailable are replaced
+ * first, regardless of the limit. Pure.
  */
 import type { DaemonSet } from '../../api/generated/types/apps-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
@@ -35,7 +35,7 @@ function replaced(nodes: readonly NodeState[], allowed: number, { isAvailable, i
   return [...broken, ...serving.slice(0, Math.max(0, allowed - unavailable))];
 }
 
-/** Returns the nodes that get a second pod. A later step deletes the old pod once the new one is available. */
+/** Returns the nodes that get a second pod. A later step deletes the old pod (see `surplusOf` in `plan.ts`). */
 function surgeOn(nodes: readonly NodeState[], allowed: number, { isAvailable, isUpToDate }: PodView): string[] {
   const old = nodes.filter(({ pods }) => pods.length === 1 && !isDeleting(pods[0]!) && !isUpToDate(pods[0]!));
   const broken = old.filter(({ pods }) => !isAvailable(pods[0]!));

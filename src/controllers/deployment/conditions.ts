@@ -13,7 +13,7 @@ import { boundsOf, replicasOf } from './size.ts';
 type Conditions = readonly DeploymentCondition[];
 type ConditionChange = Pick<DeploymentCondition, 'type' | 'status' | 'reason' | 'message'>;
 
-/** The value that clients use for "no deadline". */
+/** The `progressDeadlineSeconds` value that means "no deadline". */
 const noDeadlineSeconds = 2 ** 31 - 1;
 
 export function findCondition(conditions: Conditions, type: string): DeploymentCondition | undefined {
@@ -74,8 +74,8 @@ export function setAvailable(
 }
 
 /**
- * Records a pause or a resume in the Progressing condition. Pausing suspends the progress deadline, and resuming
- * restarts it.
+ * Records a pause or a resume in the Progressing condition, unless there is no progress deadline or it has already been
+ * exceeded. Pausing suspends the deadline, and resuming restarts it.
  */
 export function setPaused(deployment: Deployment, conditions: Conditions, nowMs: number): Conditions {
   if (progressDeadlineMs(deployment) === undefined) return conditions;
@@ -139,7 +139,10 @@ export function deadlineInMs(deployment: Deployment, conditions: Conditions, now
   return Math.max(0, Date.parse(present.lastUpdateTime ?? '') + deadlineMs - nowMs) + 1_000;
 }
 
-/** Copies a ReplicaSet's ReplicaFailure condition to the Deployment. */
+/**
+ * Copies the first ReplicaFailure condition of the ReplicaSets to the Deployment, or removes the condition if none has
+ * one.
+ */
 export function setReplicaFailure(conditions: Conditions, sets: readonly ReplicaSet[], nowMs: number): Conditions {
   const failure = sets.flatMap((set) => set.status?.conditions ?? []).find(({ type }) => type === 'ReplicaFailure');
   if (!failure) return withoutCondition(conditions, 'ReplicaFailure');

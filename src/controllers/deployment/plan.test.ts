@@ -96,7 +96,7 @@ class World {
     this.sets = this.sets.map((other) => (other.metadata?.name === set.metadata?.name ? { ...other, status } : other));
   }
 
-  /** Syncs all ReplicaSets, makes `readyCount` pods of each available, and plans the Deployment once. */
+  /** Syncs all ReplicaSets, makes up to `readyCount` more pods of each available, and plans the Deployment once. */
   turn(readyCount = 1000): string {
     for (const set of [...this.sets]) {
       this.sync(set);

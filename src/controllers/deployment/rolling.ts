@@ -1,15 +1,14 @@
 /**
  * Computes one step of a rolling update. Pure.
- *
- * Invariant: after any step, the desired pods of all ReplicaSets, minus the unavailable pods of the new one, number at
- * least `replicas - maxUnavailable`. With maxUnavailable 0, no available pod is deleted before its replacement is
- * available.
+ * Old ReplicaSets are scaled down only as far as the desired pods of all ReplicaSets, minus the unavailable pods of the
+ * new one, still number at least `replicas - maxUnavailable`. With maxUnavailable 0, no available pod is deleted before
+ * its replacement is available.
  */
 import type { Deployment, ReplicaSet } from '../../api/generated/types/apps-v1.ts';
 import { availableOf, boundsOf, isRolling, replicasOf, sizeOf, sum } from './size.ts';
 import { byAge } from './template.ts';
 
-/** The new size of each ReplicaSet that changes, by UID. */
+/** The planned sizes of ReplicaSets, by UID. A ReplicaSet without an entry keeps its size. */
 export type Sizes = Map<string, number>;
 
 /** Returns the largest size that the new ReplicaSet may have in this step. */

@@ -1,4 +1,4 @@
-/** Computes the sizes of the ReplicaSets when a Deployment is scaled, between rollouts or during one. Pure. */
+/** Computes the sizes of the ReplicaSets of a Deployment that has been scaled or is paused. Pure. */
 import type { Deployment, ReplicaSet } from '../../api/generated/types/apps-v1.ts';
 import { annotatedSize, desiredAnnotation, maxAnnotation } from './annotations.ts';
 import type { Sizes } from './rolling.ts';
@@ -20,7 +20,8 @@ export function scaleSets(
   if (newSet && isSaturated(deployment, newSet))
     return new Map(oldSets.filter((set) => sizeOf(set) > 0).map((set) => [set.metadata!.uid!, 0]));
   if (isRolling(deployment)) return proportional(deployment, active);
-  // The Recreate rollout scales the old ReplicaSets to zero later. Only their size annotations are updated here.
+  // With Recreate, a later rollout step scales the old ReplicaSets to zero. Listing the unchanged sizes updates the
+  // size annotations.
   return new Map(active.map((set) => [set.metadata!.uid!, sizeOf(set)]));
 }
 

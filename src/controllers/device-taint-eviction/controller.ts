@@ -1,8 +1,8 @@
 /**
  * Deletes pods whose devices have a `NoExecute` taint that their claim does not tolerate, or no longer tolerates, and
- * maintains the `EvictionInProgress` condition of DeviceTaintRules. Only time in which eviction was possible counts
- * against a toleration. That time is saved on the claim for the next leader. The controller reconciles claims rather
- * than pods, so pods without a claim cost almost nothing.
+ * maintains the `EvictionInProgress` condition of DeviceTaintRules. Toleration timers pause while there is no leader or
+ * every node is unreachable. They are saved on the claim for the next leader, if the controller may patch claims. The
+ * controller reconciles claims rather than pods, so pods without a claim cost almost nothing.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Node, Pod, Taint } from '../../api/generated/types/core-v1.ts';
@@ -175,8 +175,8 @@ class DeviceTaintEviction implements Runnable {
   }
 
   /**
-   * Confirms with the API server that a due taint and the claim's status are unchanged. The caches may still show a
-   * taint that was removed, or devices that the claim has released.
+   * Whether the API server confirms that the source of at least one due taint and the claim's status are unchanged. The
+   * caches may still show a taint that was removed, or devices that the claim has released.
    */
   async #isConfirmed(claim: ResourceClaim, due: readonly TaintSource[]): Promise<boolean> {
     const { client } = this.#context;

@@ -68,7 +68,7 @@ export interface RuleEffects {
   readonly allocatedDevices: number;
   /** The pods that the rule is to evict, or would evict with `NoExecute`. */
   readonly pods: readonly Pod[];
-  /** The number of pods that the current leader has evicted. */
+  /** The number of pods that the current leader has evicted because of this rule. */
   readonly evictedPods: number;
 }
 

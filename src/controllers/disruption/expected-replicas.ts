@@ -22,9 +22,9 @@ export interface Scalable {
 export type Expected = { readonly replicas: number } | { readonly problem: string };
 
 /**
- * Sums the desired replicas of the pods' controllers, ignoring pods without a controller. Returns a problem for an
- * active pod of a deleted controller: the pod would count as healthy but not as expected, and so allow other evictions
- * just before it is garbage-collected.
+ * Sums the desired replicas of the pods' controllers, ignoring pods without a controller. Returns a problem if a
+ * controller has no scale subresource, or if an active pod's controller is deleted. Such a pod would count as healthy
+ * but not as expected, and so allow other evictions just before it is garbage-collected.
  */
 export function expectedReplicas(pods: readonly Pod[], scalable: Scalable): Expected {
   const replicas = new Map<string, number>();

@@ -36,7 +36,7 @@ async function setUp() {
       const thing = { apiVersion: 'example.com/v1', kind: 'Thing', metadata: key, spec: { replicas: 3 } };
       return client.create<KubernetesObject>(things, thing);
     },
-    /** Creates three ready pods and a budget that allows one disruption. */
+    /** Creates three ready pods of `owner`, and a budget with maxUnavailable 1. */
     async protect(owner: KubernetesObject | undefined): Promise<void> {
       const ownerReferences = owner ? [controllerReference(owner, owner.apiVersion!, owner.kind!)] : [];
       for (const name of ['a', 'b', 'c']) {

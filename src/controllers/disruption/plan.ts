@@ -14,16 +14,19 @@ export interface BudgetView {
   readonly budget: PodDisruptionBudget;
   /** The pods that the budget selects. */
   readonly pods: readonly Pod[];
-  /** The total desired replicas of these pods' controllers, or the reason why it is unknown. */
+  /**
+   * The total desired replicas of these pods' controllers, or the reason why it is unknown. It is ignored unless
+   * `needsScale` is true for the budget.
+   */
   readonly expected: { readonly replicas: number } | { readonly problem: string };
   readonly nowMs: number;
 }
 
 export interface BudgetPlan {
   readonly status: PodDisruptionBudgetStatus;
-  /** The time until the next admitted eviction stops counting. */
+  /** The time until the earliest admitted eviction stops counting, or undefined if none counts. */
   readonly recheckAfterMs: number | undefined;
-  /** Pods whose eviction was admitted but that were not deleted in time. */
+  /** The names of the pods whose eviction was admitted but that were not deleted in time. */
   readonly notDeleted: readonly string[];
 }
 

@@ -17,8 +17,8 @@ const notMirrored = new Set([
 ]);
 
 /**
- * Whether these Endpoints are mirrored: their Service has no selector, and they neither opt out nor are a leader
- * election lock.
+ * Whether these Endpoints are mirrored: their Service exists and has no selector, and they neither opt out nor are a
+ * leader election lock.
  */
 export function isMirrored(endpoints: Endpoints, service: Service | undefined): boolean {
   const { labels = {}, annotations = {} } = endpoints.metadata ?? {};

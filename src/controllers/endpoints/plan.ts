@@ -23,7 +23,10 @@ interface Group {
 export interface EndpointsPlan {
   readonly endpoints: Endpoints;
   readonly groups: readonly SliceGroup[];
-  /** The Service's creation time or the latest readiness change of its pods, whichever is later (RFC 3339). */
+  /**
+   * The Service's creation time or the latest readiness change of its unfinished pods that have an IP, whichever is
+   * later (RFC 3339).
+   */
   readonly triggerTime: string | undefined;
 }
 
@@ -104,7 +107,7 @@ function targetOf(pod: Pod) {
   return { kind: 'Pod', namespace: pod.metadata?.namespace, name: pod.metadata?.name, uid: pod.metadata?.uid };
 }
 
-/** Returns the pod's DNS host name under a headless Service. */
+/** Returns the pod's `spec.hostname` if its subdomain names this Service. */
 function hostnameOf(service: Service, pod: Pod): string | undefined {
   const { hostname, subdomain } = pod.spec ?? {};
   const { name, namespace } = service.metadata ?? {};

@@ -48,7 +48,10 @@ export interface SliceChanges {
   readonly delete: readonly EndpointSlice[];
 }
 
-/** Returns the slices to create, update and delete. `present` must hold all slices of this owner. */
+/**
+ * Returns the slices to create, update and delete. `present` must hold all slices that the caller manages for this
+ * owner.
+ */
 export function planSlices(
   present: readonly EndpointSlice[],
   groups: readonly SliceGroup[],

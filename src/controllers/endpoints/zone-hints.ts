@@ -1,7 +1,7 @@
 /**
- * Assigns a zone to each endpoint of a Service with `service.kubernetes.io/topology-mode: Auto` (KEP-2433). Zones get
- * endpoints in proportion to their CPUs, local endpoints first. If no balanced assignment exists, there are no hints
- * and traffic goes to all endpoints. Pure.
+ * Assigns a zone to each ready endpoint of a Service with `service.kubernetes.io/topology-mode: Auto` (KEP-2433). Zones
+ * get endpoints in proportion to their CPUs, local endpoints first. If no balanced assignment exists, there are no
+ * hints and traffic goes to all endpoints. Pure.
  */
 import type { Node, Service } from '../../api/generated/types/core-v1.ts';
 import type { Endpoint } from '../../api/generated/types/discovery-v1.ts';
@@ -29,7 +29,10 @@ export function capacityOf(node: Node): { readonly zone: string | undefined; rea
   return { zone: zoneOf(node), cpus: milliValue(parseQuantity(String(node.status?.allocatable?.cpu ?? '0'))) };
 }
 
-/** Returns each zone's CPU share, or undefined if a node lacks a zone or CPUs, or there is only one zone. */
+/**
+ * Returns each zone's share of the CPUs of ready nodes outside the control plane. Returns undefined if one of these
+ * nodes lacks a zone or CPUs, or if they are in fewer than two zones.
+ */
 export function zoneShares(nodes: Iterable<Node>): ReadonlyMap<string, number> | undefined {
   const cpus = new Map<string, number>();
   let total = 0;
@@ -44,7 +47,10 @@ export function zoneShares(nodes: Iterable<Node>): ReadonlyMap<string, number> |
   return new Map([...cpus].sort(([a], [b]) => (a < b ? -1 : 1)).map(([zone, own]) => [zone, own / total]));
 }
 
-/** Returns the endpoints with a zone hint on each ready one, or without hints if no balanced assignment exists. */
+/**
+ * Returns the endpoints with a zone hint on each ready one. Removes all hints if `shares` is undefined or lacks a ready
+ * endpoint's zone, or if no balanced assignment exists.
+ */
 export function withZoneHints(
   endpoints: readonly Endpoint[],
   shares: ReadonlyMap<string, number> | undefined,

@@ -1,7 +1,7 @@
 /**
  * Deletes Events an hour after their last occurrence, or sooner if there are too many. Events are numerous and of low
- * value, so the controller sweeps periodically instead of watching. It decodes each version of an Event once and keeps
- * only its name, resourceVersion and time.
+ * value, so the controller sweeps periodically instead of watching. Between sweeps it keeps a digest of each Event, so
+ * that unchanged Events need not be decoded again.
  */
 import type { Event } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
@@ -14,7 +14,10 @@ import { cutoffMs, digestOf, expiredEvents } from './plan.ts';
 
 const ttlMs = 60 * 60 * 1000;
 const sweepIntervalMs = 60_000;
-/** A short-lived pod produces about six Events, and each takes about 0.5 KiB of a master's memory. */
+/**
+ * The default number of Events above which a sweep deletes the oldest early. A short-lived pod produces about six
+ * Events, and each takes about 0.5 KiB of a master's memory.
+ */
 const maxEvents = 50_000;
 /** The maximum number of Events read or deleted in one batch. */
 const batchSize = 500;

@@ -1,9 +1,9 @@
 /**
  * Deletes objects whose owners are gone, and carries out foreground and orphaning deletion.
- *
- * Both tasks follow the rules in `runtime/evidence.ts`. An owner is absent only when the API server confirms its
- * absence for the owner's full identity. The orphan finalizer is removed only after every resource was searched for
- * dependents as of the deletion. Every write is conditional on UID and resourceVersion.
+ * Both tasks follow the rules in `runtime/evidence.ts`. A cache miss does not make an owner absent: the API server must
+ * confirm the absence, or report the deletion of the owner or of its CustomResourceDefinition. The orphan finalizer is
+ * removed only after every resource that may hold dependents was searched as of the deletion. Every write to an owner
+ * or dependent is conditional on UID and resourceVersion.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -109,7 +109,8 @@ export class GarbageCollector {
 
   #changed(object: TypedObject): void {
     const { uid, namespace, ownerReferences = [] } = object.metadata!;
-    // Skip objects whose owners are all live. They are queued when the deletion of an owner starts or completes.
+    // Skip objects whose owners are all cached and live; they are queued when an owner is deleted. Also skip
+    // terminating objects that have no collector finalizer.
     const isInDoubt = (reference: OwnerReference) => {
       const owner = this.#graph.owner(reference, namespace);
       return !owner || isDeleting(owner);

@@ -1,4 +1,7 @@
-/** Finds all dependents of a terminating owner, including those missing from a stale or failing cache. */
+/**
+ * Finds the dependents of a terminating owner. It lists a resource from the API server if its cache is not known to be
+ * recent enough for the deletion.
+ */
 import { qualifiedResource } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';

@@ -22,7 +22,7 @@ export interface GarbageObservation {
 
 export type GarbageAction =
   | { readonly type: 'none' }
-  /** Every owner is absent or in foreground deletion. */
+  /** Delete the object, because every owner is absent or in foreground deletion. */
   | { readonly type: 'delete'; readonly propagationPolicy: 'Background' | 'Foreground' | 'Orphan' }
   /** Remove the references to these owners. Other owners remain. */
   | { readonly type: 'drop-owners'; readonly uids: readonly string[] }

@@ -64,8 +64,9 @@ export function restrain(behavior: Behavior, step: Step): Restrained {
 }
 
 /**
- * Returns the stabilized replica count. It scales up no further than the lowest recommendation in the window, and down
- * no further than the highest. Without `spec.behavior`, it is the highest recommendation.
+ * Returns the stabilized replica count. It scales up no further than the lowest recommendation in the scale-up window,
+ * and down no further than the highest in the scale-down window. Without `spec.behavior`, it is the highest
+ * recommendation of the last five minutes.
  */
 function stabilize(behavior: Behavior, { current, wanted, past, nowMs }: Step): number {
   const recent = (seconds: number) =>
@@ -115,7 +116,9 @@ function fastestDown(rules: HPAScalingRules | undefined, step: Step): number {
   return selectPolicy === 'Min' ? Math.max(...sizes) : Math.min(...sizes);
 }
 
-/** Returns the replica count as it was `periodSeconds` ago. */
+/**
+ * Returns the replica count `periodSeconds` ago, by undoing the changes that the autoscaler has recorded since then.
+ */
 function sizeBefore(periodSeconds: number, { current, past, nowMs }: Step): number {
   const since = past.changes.filter(({ atMs }) => atMs > nowMs - periodSeconds * 1_000);
   return since.reduce((size, { by }) => size - by, current);

@@ -68,7 +68,7 @@ export class HorizontalPodAutoscalerController implements Runnable {
   readonly #loopGuard: LoopGuard;
   readonly #recorder: EventRecorder;
   /**
-   * The history of each autoscaler, by UID. A new leader starts with an empty history, unless a stabilization window
+   * The history of each autoscaler, by UID. A new leader knows no earlier history, except a stabilization window that
    * was delaying a rescale: see `saved-window.ts`.
    */
   #pasts = new Map<string, Past>();

@@ -1,6 +1,6 @@
 /**
- * Reads metrics for one evaluation of all autoscalers. Identical queries share one request, and resource usage is
- * queried once per namespace.
+ * Reads metrics for one evaluation pass over the autoscalers. Identical queries share one request, and resource usage
+ * is queried once per namespace.
  */
 
 import type { HorizontalPodAutoscaler, MetricSpec } from '../../api/generated/types/autoscaling-v2.ts';
@@ -18,7 +18,11 @@ const externalGroup = 'external.metrics.k8s.io';
 /** The window of a custom metric that does not specify one. */
 const defaultWindowSeconds = 60;
 
-/** @throws Error if the kind is not served */
+/**
+ * Returns the resource that serves a kind.
+ *
+ * @throws Error if the kind is not served
+ */
 export type FindResource = (apiVersion: string | undefined, kind: string) => GroupVersionResource;
 
 export class MetricsReader {
@@ -31,7 +35,10 @@ export class MetricsReader {
     this.#resourceOf = resourceOf;
   }
 
-  /** Reads a metric for the pods that `selector` matches. Never rejects: a failure is returned as a `problem`. */
+  /**
+   * Reads one metric of an autoscaler. `selector` selects the target's pods, and is used only for metrics of type
+   * `Pods`. Never rejects: a failure is returned as a `problem`.
+   */
   async read({ metadata }: HorizontalPodAutoscaler, metric: MetricSpec, selector: string): Promise<Reading> {
     const namespace = metadata?.namespace ?? '';
     const { resource, containerResource, pods, object, external } = metric;

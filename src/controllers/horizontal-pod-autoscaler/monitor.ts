@@ -1,4 +1,4 @@
-/** The autoscaler's metrics, with the same names and labels as in Kubernetes. */
+/** The Prometheus metrics of the autoscaler controller, with the same names and labels as in Kubernetes. */
 import type { HorizontalPodAutoscaler } from '../../api/generated/types/autoscaling-v2.ts';
 import { metrics } from '../../lib/metrics/registry.ts';
 
@@ -36,7 +36,7 @@ const computationDurations = metrics.histogram({
 export type ErrorLabel = 'none' | 'spec' | 'internal';
 
 export interface Outcome {
-  /** The change in replicas; negative for a scale-down. */
+  /** The change in replicas that was applied or, for a single metric, recommended. Negative for a scale-down. */
   readonly by: number;
   readonly error: ErrorLabel;
   /** When the evaluation started, as a `performance.now()` value. */

@@ -16,7 +16,7 @@ export interface AutoscalerView {
   readonly selection: { readonly pods: readonly Pod[] } | SelectionProblem;
   /** One reading per metric in the spec. Empty if {@link followsMetrics} is false or the pods cannot be determined. */
   readonly readings: readonly Reading[];
-  /** The autoscaler's history, or undefined on the first evaluation. */
+  /** The autoscaler's history. Undefined on a leader's first evaluation, unless a stabilization window was saved. */
   readonly past: Past | undefined;
   readonly nowMs: number;
 }
@@ -37,7 +37,9 @@ export interface Warning {
 export interface AutoscalerPlan {
   /** The replica count to write and the reason, or undefined if no change is needed. */
   readonly rescale: { readonly replicas: number; readonly reason: string } | undefined;
-  /** The status to write if there is no rescale or the rescale fails. */
+  /**
+   * The status to write if there is no rescale. After a rescale attempt, `rescaled` or `unableToScale` builds on it.
+   */
   readonly status: Status;
   readonly warnings: readonly Warning[];
   /** Each metric's recommendation, or undefined for an unusable metric. Absent if no metrics were evaluated. */

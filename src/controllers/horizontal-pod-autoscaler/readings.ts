@@ -1,4 +1,4 @@
-/** Metric values in the form that the plan uses. Amounts are in thousandths (`500m` is 500), like CPU requests. */
+/** One pod's metric value, in the form that the plan uses. Amounts are in thousandths (`500m` is 500). */
 
 export interface Sample {
   readonly amount: number;

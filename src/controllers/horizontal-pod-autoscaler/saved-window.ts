@@ -24,8 +24,8 @@ export function windowToSave(status: Status, past: Past, replicas: number, nowMs
 }
 
 /**
- * Restores the history from the annotation. Returns undefined if no valid one was saved for this replica count; the
- * stabilization window then restarts.
+ * Restores the history from the annotation. Returns undefined unless the status shows a delayed rescale and a valid
+ * history was saved for this replica count; the stabilization window then restarts.
  */
 export function savedPast(
   { metadata, status }: HorizontalPodAutoscaler,

@@ -1,4 +1,4 @@
-/** Builds an autoscaler's status, with the same texts as Kubernetes. Pure. */
+/** Builds an autoscaler's status. Pure. */
 import type {
   HorizontalPodAutoscaler,
   HorizontalPodAutoscalerCondition,

@@ -16,8 +16,7 @@ export function isMarkedZero({ status }: HorizontalPodAutoscaler): boolean {
 /**
  * Whether the autoscaler may scale up a target that has no replicas. It may if it scaled the target to zero itself,
  * which the ScaledToZero condition records. Older versions do not set that condition, so a `desiredReplicas` of zero
- * after a rescale also counts. A new autoscaler with `minReplicas: 0` counts too, because older versions let it start
- * at zero.
+ * also counts after a rescale or with `minReplicas: 0`, unless the status reports ScalingDisabled.
  */
 export function ownsZero(autoscaler: HorizontalPodAutoscaler): boolean {
   if (isMarkedZero(autoscaler)) return true;

@@ -1,4 +1,7 @@
-/** Runs each Job's pods to completion, and deletes finished Jobs after `ttlSecondsAfterFinished`. */
+/**
+ * Runs each Job's pods to completion, unless `spec.managedBy` names another controller. Deletes finished Jobs after
+ * `ttlSecondsAfterFinished`.
+ */
 import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

@@ -59,7 +59,10 @@ export function observePass(job: Job, plan: JobPlan, result: 'success' | 'error'
   passDurations.with(...labels).observe((performance.now() - startedMs) / 1_000);
 }
 
-/** Counts the differences between the Job's old status and the newly written `status`. */
+/**
+ * Records metrics for the pods and indexes that the newly written `status` adds to the Job's old status, and for the
+ * end of the Job.
+ */
 export function observeStatus(job: Job, status: JobStatus): void {
   const before = job.status ?? {};
   for (const result of ['succeeded', 'failed'] as const) {

@@ -27,7 +27,7 @@ export interface JobPlan {
   readonly events: readonly JobEvent[];
   /** Pods whose tracking finalizer is removed, because they are recorded in the status or do not count. */
   readonly untrack: readonly Pod[];
-  /** Adopted pods that need the tracking finalizer in order to be counted. */
+  /** Active pods that lack the tracking finalizer, such as adopted ones. They need it in order to be counted. */
   readonly track: readonly Pod[];
   readonly delete: readonly Pod[];
   readonly create: readonly NewPod[];

@@ -33,8 +33,8 @@ export function earlierFailures({ metadata }: Pod): { readonly counted: number; 
 }
 
 /**
- * Whether the pod counts as failed. A deleted pod may never reach the Failed phase, so it counts immediately, or with
- * `podReplacementPolicy: Failed` once it has stopped.
+ * Whether the pod counts as failed. A deleted pod may never reach the Failed phase, so unless it has succeeded it
+ * counts immediately, or with `podReplacementPolicy: Failed` once it has stopped.
  */
 export function hasFailed(pod: Pod, { podReplacementPolicy }: JobSpec): boolean {
   if (pod.status?.phase === 'Failed') return true;
@@ -51,7 +51,10 @@ function isStopped({ metadata }: Pod): boolean {
   return metadata?.deletionGracePeriodSeconds === 0;
 }
 
-/** Returns when the pod finished, in milliseconds since 1970. */
+/**
+ * Returns when the pod finished, in milliseconds since 1970. If no container status tells, it falls back to the last
+ * readiness change, the deletion time or the creation time.
+ */
 export function endedAtMs(pod: Pod): number {
   const { containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
   const endsOf = (statuses: readonly ContainerStatus[]) =>

@@ -21,8 +21,8 @@ function wantedSize({ parallelism = 1, completions }: JobSpec, active: number, {
 }
 
 /**
- * Returns the pods to delete, starting with those whose index is invalid, duplicated or already complete. In a
- * suspended Job, every active pod is surplus.
+ * Returns up to `burstReplicas` pods to delete, starting with those whose index is invalid, duplicated or already
+ * complete. In a suspended Job, every active pod is surplus.
  */
 export function surplusPods(spec: JobSpec, active: readonly Pod[], tally: Tally): Pod[] {
   if (spec.suspend) return active.slice(0, burstReplicas);
@@ -43,7 +43,7 @@ export function surplusPods(spec: JobSpec, active: readonly Pod[], tally: Tally)
 
 export interface NewPods {
   readonly pods: readonly NewPod[];
-  /** The time until the earliest backoff of an index expires, or 0 if no index is backing off. */
+  /** The shortest remaining backoff among the indexes that were skipped because of it, or 0 if none was skipped. */
   readonly waitMs: number;
 }
 

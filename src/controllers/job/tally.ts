@@ -14,7 +14,10 @@ export interface Tally {
   /** `settled` counts pods whose finalizer is gone. `waiting` holds the UIDs listed as uncounted that still have it. */
   readonly settled: { readonly succeeded: number; readonly failed: number };
   readonly waiting: { readonly succeeded: readonly string[]; readonly failed: readonly string[] };
-  /** Finished pods that are not in the status yet. Ignored failures are in neither set. */
+  /**
+   * Finished pods that have the tracking finalizer and are not listed in `uncountedTerminatedPods`. Ignored failures
+   * and pods with an invalid index are in neither set.
+   */
   readonly succeeded: ReadonlySet<Pod>;
   readonly failed: ReadonlySet<Pod>;
   /** The succeeded indexes. Empty unless the Job is indexed. */

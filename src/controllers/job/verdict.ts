@@ -80,7 +80,8 @@ function success({ spec }: Job, pods: readonly Pod[], { total, succeededIndexes 
   const succeeds = (reason: string, message: string): Verdict => ({ type: 'SuccessCriteriaMet', reason, message });
   const policy = isIndexed(spec!) ? matchSuccessPolicy(spec!, succeededIndexes) : undefined;
   if (policy) return succeeds('SuccessPolicy', policy);
-  // If `completions` is unset, one success is enough. In any case, the Job succeeds only once no pod is active.
+  // If `completions` is unset, one success is enough. Unless a success policy is met, the Job succeeds only once no pod
+  // is active.
   const isEnough = total.succeeded >= (spec?.completions ?? 1);
   if (!isEnough || pods.some(isActive)) return undefined;
   return succeeds('CompletionsReached', 'Reached expected number of succeeded pods');

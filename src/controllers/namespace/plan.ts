@@ -18,7 +18,7 @@ export interface Remaining {
 export interface NamespaceObservation {
   readonly namespace: Namespace;
   readonly remaining: readonly Remaining[];
-  /** The errors from listing or deleting the contents. */
+  /** The errors from finding or deleting the contents. */
   readonly failures: readonly string[];
   readonly nowMs: number;
 }

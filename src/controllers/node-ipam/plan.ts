@@ -10,7 +10,7 @@ interface Range {
   readonly size: bigint;
 }
 
-/** The maximum number of ranges searched, which exceeds the node count of any cluster. */
+/** The maximum number of node ranges searched in one cluster range. It is far above the supported number of nodes. */
 const maxSearched = 65_536n;
 
 /**
@@ -37,9 +37,9 @@ export function isIPv6Range(cidr: string): boolean {
 }
 
 /**
- * Returns the lowest free range with prefix length `nodeMaskSize` within `podCidr`, or undefined if all are taken. A
- * taken range of another size (from an earlier configuration) blocks every range that it overlaps. Ranges of the other
- * family are ignored.
+ * Returns the lowest free range with prefix length `nodeMaskSize` within `podCidr`, or undefined if none of the first
+ * `maxSearched` is free. A taken range of another size (from an earlier configuration) blocks every range that it
+ * overlaps. Ranges of the other family are ignored.
  */
 export function nextRange(podCidr: string, nodeMaskSize: number, taken: Iterable<string>): string | undefined {
   return freeRanges(podCidr, nodeMaskSize, taken).next().value;

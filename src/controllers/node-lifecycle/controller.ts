@@ -1,10 +1,9 @@
 /**
- * Detects lost nodes and evicts their pods.
- *
+ * Detects lost nodes, keeps the taints of nodes in line with their conditions, and evicts pods for NoExecute taints.
  * If no master has heard from a node for the grace period, its conditions become Unknown, it is tainted, and its pods
  * are marked not ready. The pods are deleted when their tolerations expire. They stay Terminating until the node
- * returns to stop them, but their replacements do not wait. Tolerations count only time in which eviction was possible:
- * see `eviction-gate.ts`.
+ * returns, is deleted or is marked out of service; a ReplicaSet replaces them meanwhile. Tolerations count only time in
+ * which eviction was possible: see `eviction-gate.ts`.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -39,7 +38,7 @@ export interface NodeLifecycleOptions {
 
 export const defaultGraceMs = 10_000;
 const workers = 16;
-/** The backoff after a failed write, during which heartbeat polls do not requeue the node. */
+/** The initial backoff after a failed write to a Node. Heartbeat polls do not requeue a node during its backoff. */
 const refusedBaseMs = 5;
 const refusedMaxMs = 15_000;
 /** The time that a returning node gets to report the state of its pods. */

@@ -9,7 +9,10 @@ import type { Node } from '../../api/generated/types/core-v1.ts';
 /** A zone is disrupted when at least this many of its nodes, and at least this share of them, are not Ready. */
 const minUnhealthyNodes = 3;
 const minUnhealthyShare = 0.55;
-/** In a disrupted zone of up to this many nodes evictions stop. In a larger one they slow down. */
+/**
+ * In a disrupted zone of up to this many nodes evictions stop, and in a larger one they slow down. Neither applies if
+ * all nodes of the zone are unhealthy: see `paceIn`.
+ */
 const maxSmallZoneNodes = 50;
 const excludeLabel = 'node.kubernetes.io/exclude-disruption';
 

@@ -54,7 +54,7 @@ export class Liveness {
   readonly #nodes = new Map<string, Watched>();
   #round = 0;
   #lastRoundMs: number | undefined;
-  /** The total observed time, which excludes the leader's stalls. */
+  /** The total observed time. A stall of the leader adds at most `maxStepMs`. */
   #watchedMs = 0;
   /** The times, on the `#watchedMs` scale, of the last {@link minDisruptedNodes} returns of late nodes. */
   #returnsMs: number[] = [];

@@ -1,4 +1,4 @@
-/** Derives the heartbeat age of nodes from their Lease renewals and status updates, as kubelets report it. */
+/** Derives the heartbeat age of nodes from the Lease renewals and status updates that kubelets send. */
 import type { Lease } from '../../api/generated/types/coordination-v1.ts';
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

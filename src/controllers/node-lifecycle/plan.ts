@@ -73,16 +73,19 @@ export interface PodsObservation {
    */
   readonly isEveryNodeLost: boolean;
   readonly evictionMs: number | undefined;
-  /** Whether the node has been back long enough to have reported what changed during its absence. */
+  /** False while a node that has just returned may not yet have reported what changed during its absence. */
   readonly hasCaughtUp: boolean;
   readonly nowMs: number;
 }
 
 export interface PodsPlan {
-  /** Pods whose readiness changes because their node was lost or returned, each with its complete new conditions. */
+  /**
+   * Pods whose readiness changes because their node was lost, lost its address or returned, each with its complete new
+   * conditions.
+   */
   readonly rewrite: readonly { readonly pod: Pod; readonly conditions: PodCondition[] }[];
   readonly evict: readonly Pod[];
-  /** The time until the next eviction is due. */
+  /** The time until the next eviction is due, or undefined if no pod has a toleration that is running out. */
   readonly requeueAfterMs: number | undefined;
 }
 

@@ -1,8 +1,8 @@
 /**
- * Tracks how long each NoExecute taint of one node has been in force while eviction was possible. Pure.
- *
+ * Tracks how long each NoExecute taint of one node, or of one ResourceClaim's devices, has been in force while eviction
+ * was possible. Pure.
  * `timeAdded` is unsuitable: kubectl does not set it, and it also ages while no master runs or every node is lost. The
- * times are saved in an annotation on the node, so that the next leader continues from them:
+ * times are saved in an annotation on the node or claim, so that the next leader continues from them:
  *
  *     {"seconds":{"KEY=VALUE@TIME_ADDED":120},"isAdmitted":true}
  *
@@ -15,7 +15,10 @@ export const timersAnnotation = 'trimast.io/eviction-timers';
 
 /** One call of `advance` adds at most this much time, so that a frozen leader does not count its pause. */
 const maxStepMs = 2_500;
-/** A timer is saved when it has advanced by `minUnsavedMs`, or by `unsavedShare` of its saved value if that is more. */
+/**
+ * A timer's progress is due to be saved when it has advanced by `minUnsavedMs`, or by `unsavedShare` of its saved value
+ * if that is more.
+ */
 const minUnsavedMs = 10_000;
 const unsavedShare = 0.05;
 

@@ -6,7 +6,7 @@ export const notReadyTaint = 'node.kubernetes.io/not-ready';
 export const unreachableTaint = 'node.kubernetes.io/unreachable';
 const unschedulableTaint = 'node.kubernetes.io/unschedulable';
 
-/** Conditions that keep new pods away while they are True. */
+/** By condition type, the key of the NoSchedule taint that a node has while that condition is True. */
 const pressureTaints: Readonly<Record<string, string>> = {
   MemoryPressure: 'node.kubernetes.io/memory-pressure',
   DiskPressure: 'node.kubernetes.io/disk-pressure',
@@ -101,7 +101,9 @@ export function evictionTimeMs(
   return earliest;
 }
 
-/** When the pod was assigned to its node. Its toleration of an older taint counts from then. */
+/**
+ * Returns when the pod was scheduled, or else when it was created. Its toleration of an older taint counts from then.
+ */
 function arrivalMs({ metadata, status }: Pod): number {
   const scheduled = status?.conditions?.find(({ type }) => type === 'PodScheduled');
   return Date.parse(scheduled?.lastTransitionTime ?? metadata?.creationTimestamp ?? '') || 0;

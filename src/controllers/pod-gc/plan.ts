@@ -24,8 +24,8 @@ export function isBeingCleanedUp(pod: Pod): boolean {
 }
 
 /**
- * Returns when this controller requested that the agent stop the pod. The time is stored in the pod's DisruptionTarget
- * condition, so that the next leader knows it.
+ * Returns when this controller requested that the agent stop the pod, or undefined if it has not. The time is stored in
+ * the pod's DisruptionTarget condition, so that the next leader knows it.
  */
 export function stopRequestedMs(pod: Pod): number | undefined {
   const target = podCondition(pod, 'DisruptionTarget');
@@ -56,9 +56,9 @@ export function surplusTerminated(pods: readonly Pod[], limit: number): Pod[] {
 }
 
 /**
- * Whether an operator has confirmed with the out-of-service taint that the node is off. Its pods have then certainly
- * stopped, and other pods may take their names and volumes. Pods on a merely silent node stay until it returns or its
- * Node is deleted.
+ * Whether the node is not Ready and has the out-of-service taint, with which an operator confirms that it is off. Its
+ * pods then count as stopped, and other pods may take their names and volumes. Pods on a merely silent node stay until
+ * it returns or its Node is deleted.
  */
 export function isOutOfService({ spec, status }: Node): boolean {
   const isReady = status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'True');

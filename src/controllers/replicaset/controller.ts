@@ -32,8 +32,8 @@ export function replicaSetController(context: ControllerContext, kind: ReplicaKi
   const window = new CreateWindow(pods.informer, (key) => loop.wake([key]));
 
   /**
-   * Returns the pods of all ReplicaSets with the same controller as `set`. If `set` has no controller, returns only its
-   * own pods.
+   * Returns the pods of all objects of this kind that have the same controller as `set`. If `set` has no controller,
+   * returns only its own pods.
    */
   const related = (set: ReplicaSet): Pod[] => {
     const owner = controllerOf(set);

@@ -19,8 +19,8 @@ export interface ReplicaSetObservation {
   /** The pods that the ReplicaSet controls, and the pods in its namespace that have no controller. */
   readonly pods: readonly Pod[];
   /**
-   * The pods of all ReplicaSets of the same Deployment, including this one. Read only on scale-down, to keep the
-   * remaining pods spread over nodes.
+   * The pods of this ReplicaSet and of the others with the same controller, usually a Deployment. Read only on
+   * scale-down, to keep the remaining pods spread over nodes.
    */
   readonly relatedPods: readonly Pod[];
   readonly nowMs: number;
@@ -32,7 +32,7 @@ export interface ReplicaSetPlan {
   readonly create: number;
   readonly delete: readonly Pod[];
   readonly status: ReplicaSetStatus;
-  /** The time until the next pod becomes available or the creation backoff expires. */
+  /** The time until the next pod becomes available or the creation backoff expires. Undefined if neither is pending. */
   readonly requeueAfterMs: number | undefined;
 }
 
@@ -70,8 +70,8 @@ export function planReplicaSet(observation: ReplicaSetObservation): ReplicaSetPl
 }
 
 /**
- * Returns the minimum pause between reconciles, in milliseconds. Each reconcile counts all pods, which is wasteful
- * while they merely become ready one by one.
+ * Returns the minimum pause between reconciles, in milliseconds. It grows with `spec.replicas`, because each reconcile
+ * counts all pods, which is wasteful while they merely become ready one by one.
  */
 export function restMsOf({ metadata, spec, status }: ReplicaSet): number {
   const replicas = spec?.replicas ?? 1;
@@ -123,7 +123,7 @@ export function withFailure(
   const others = conditions.filter(({ type }) => type !== 'ReplicaFailure');
   const present = conditions.find(({ type }) => type === 'ReplicaFailure');
   if (!failure) return others.length > 0 ? { ...rest, conditions: others } : rest;
-  // Keep the first message, as Kubernetes does, because each rejection names a different generated pod.
+  // While the reason stays the same, keep the first message, because each rejection names a different generated pod.
   const unchanged = present?.reason === failure.reason;
   const condition: ReplicaSetCondition = unchanged
     ? present

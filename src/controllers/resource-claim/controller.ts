@@ -1,6 +1,7 @@
 /**
- * Creates the ResourceClaims that pods request through templates, and deallocates a claim's devices when its last pod
- * is done.
+ * Two controllers for ResourceClaims. One creates the claims that pods request through templates. The other updates a
+ * claim's reservations, deallocates its devices when its last pod is done, and deletes a generated claim whose pod is
+ * done.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import type { ResourceClaim, ResourceClaimTemplate } from '../../api/generated/types/resource-v1.ts';

@@ -88,7 +88,9 @@ export function isDone(pod: Pod): boolean {
 export interface ClaimPlan {
   /** The new status, or undefined if unchanged. */
   readonly status: ResourceClaimStatus | undefined;
-  /** Whether to remove the finalizer after the status write, because the claim no longer has devices. */
+  /**
+   * Whether to remove the scheduler's finalizer after any status write, because nothing reserves the claim any longer.
+   */
   readonly unprotect: boolean;
   readonly delete: boolean;
 }

@@ -25,8 +25,8 @@ const resyncMs = 5 * 60_000;
 /** A short delay that batches bursts of deletions. */
 const settleMs = 50;
 /**
- * The delay before usage is recalculated after an object is created or updated. It can be long, because such writes are
- * already charged, unless they happened before the quota was known.
+ * The usual delay before usage is recalculated after an object is created or updated; a pod that finishes triggers it
+ * at once. It can be long, because such writes are already charged, unless they happened before the quota was known.
  */
 const lateMs = 5_000;
 /** The polling interval for quotas that count custom resources, which are not watched here. */
@@ -91,7 +91,7 @@ export function resourceQuotaController(context: ControllerContext, all: readonl
       if (!sameStatus(quota.status, status)) await client.update(quotas, { ...quota, status }, 'status');
       return { requeueAfterMs: customs.length > 0 ? customMs : resyncMs };
     } catch (error) {
-      // The quota was charged meanwhile, so measure again.
+      // The quota changed meanwhile, for example because a write charged it, so measure again.
       if (isReason(error, 'Conflict')) return { requeueAfterMs: settleMs };
       throw error;
     }

@@ -18,7 +18,7 @@ export function measuredResources<T extends Named>(quota: ResourceQuota, resourc
   return resources.filter((resource) => names.some(evaluatorFor(resource).counts));
 }
 
-/** Custom resources that a quota counts (`count/things.example.com`). */
+/** Returns the served, namespaced custom resources that a quota counts (`count/things.example.com`). */
 export function customResources(
   quota: ResourceQuota,
   definitions: readonly CustomResourceDefinition[],

@@ -1,4 +1,7 @@
-/** Adopts and releases objects. The patches are conditional on UID and resourceVersion, so only one owner can win. */
+/**
+ * Adopts and releases objects. The patches are conditional on UID and resourceVersion, so only one of several competing
+ * owners can adopt an object.
+ */
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';

@@ -1,5 +1,5 @@
 /**
- * The dependencies passed to every controller. All writes go through `client`, which is fenced by the leader's term.
+ * The dependencies passed to every controller. Controllers write objects through `client` or a client from `clientOf`.
  */
 import type { EventRecorder } from '../../client/events.ts';
 import type { InformerSet } from '../../client/informer-set.ts';

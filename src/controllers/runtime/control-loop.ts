@@ -26,8 +26,8 @@ import { PendingWrites } from './pending-writes.ts';
  */
 const invisibleRetryMs = 30_000;
 /**
- * The minimum interval between status writes that change only the messages of a failing object. Each write requeues the
- * object, which would defeat its backoff.
+ * The minimum interval between status writes that change only the messages of an object whose reconciles fail. Each
+ * write requeues the object, which would defeat its backoff.
  */
 const rewordMs = 30_000;
 
@@ -90,7 +90,7 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
   readonly #synced: Promise<boolean>[];
   readonly #statuses: PendingWrites<T>;
   readonly #kept = new KeptStatuses();
-  /** The writers whose writes must be visible in the caches before the next reconcile. */
+  /** The writers whose writes for an object must be visible in the caches before that object is reconciled again. */
   readonly #writers: Writer[];
   /** The end time of the last reconcile, for objects with a nonzero `restMs`. */
   readonly #endedMs = new Map<string, number>();
@@ -185,8 +185,8 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
   }
 
   /**
-   * Writes the status if it differs or `annotations` are given. While the object's reconciles fail, a change to only
-   * the status messages is written at most once per `rewordMs`. Succeeds if the object no longer exists.
+   * Writes the status if the write would change it or `annotations` are given. While the object's reconciles fail, a
+   * change to only the status messages is written at most once per `rewordMs`. Succeeds if the object no longer exists.
    */
   async writeStatus(object: T, status: T['status'], annotations?: Readonly<Record<string, string>>): Promise<void> {
     const key = keyOf(object);

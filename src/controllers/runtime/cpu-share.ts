@@ -6,7 +6,7 @@
 import { backlogsDone } from '../../lib/async/time-slices.ts';
 import type { Clock } from '../../lib/clock.ts';
 
-/** A loop yields after it has computed for this long. */
+/** A loop yields once its reconciles have computed for this long in total since its last pause. */
 const quantumMs = 4;
 /** While informers have a backlog, the loop pauses for up to this multiple of the time that it computed. */
 const pauseFactor = 3;
@@ -23,7 +23,7 @@ export class CpuShare {
 
   /**
    * Runs the reconcile `pass`, after any pause. Only the time until its first `await` is counted, because that is where
-   * controllers read their caches and plan.
+   * most controllers read their caches and plan.
    */
   async run<T>(pass: () => Promise<T>): Promise<T> {
     while (this.#pause) await this.#pause;

@@ -1,12 +1,11 @@
 /**
- * The rule for destructive actions. A controller deletes, evicts or removes a finalizer because of another object only
- * when
+ * Checks for destructive actions. Before a controller deletes, evicts or removes a finalizer because of another object,
+ * it can use them to verify that
  *
  * 1. the caches that it reads have reached the revision of the object that triggered the decision, and
- * 2. the reason is confirmed for the full identity: resource, namespace, name and UID.
+ * 2. the reason holds for the full identity: resource, namespace, name and UID.
  *
- * Caches of different resources advance independently, so absence from a cache alone proves nothing. These checks run
- * only when something is about to be destroyed, never for healthy objects.
+ * Caches of different resources advance independently, so absence from a cache alone proves nothing.
  */
 import { ApiError, qualifiedResource } from '../../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';

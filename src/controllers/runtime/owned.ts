@@ -35,8 +35,8 @@ export class Owned<T extends TypedObject> {
   }
 
   /**
-   * Returns the objects that `owner` controls, in no particular order. A reference from another namespace, as in a
-   * copied object, does not count.
+   * Returns the objects that `owner` controls, in no particular order. For a namespaced owner, a reference from another
+   * namespace, as in a copied object, does not count.
    */
   of(owner: TypedObject): T[] {
     const { uid = '', namespace } = owner.metadata ?? {};

@@ -2,8 +2,8 @@
  * Tracks a controller's writes that its cache does not show yet. A key must not be planned again until all its writes
  * are visible, because a plan based on a stale cache would create or delete twice.
  *
- * A creation is visible once the cache has reached the revision of the created object. A deletion is visible once the
- * object is gone from the cache or has a deletion timestamp there.
+ * A creation, update or patch is visible once the cache has reached the revision of the written object. A deletion is
+ * visible once the object is gone from the cache or has a deletion timestamp there.
  */
 import type { TypedObject } from '../../api/types.ts';
 import type { Informer } from '../../client/informer.ts';

@@ -1,6 +1,6 @@
 /**
- * Maintains the Ready condition of ServiceCIDRs, and removes the finalizer of a deleted one once no address depends on
- * it.
+ * Maintains the Ready condition and the finalizer of ServiceCIDRs. A deleted one keeps its finalizer until a grace
+ * period has passed and no address depends on it.
  */
 
 import type { IPAddress, ServiceCIDR } from '../../api/generated/types/networking-v1.ts';

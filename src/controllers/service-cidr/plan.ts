@@ -5,8 +5,8 @@ import { timestampOf } from '../../api/meta/timestamp.ts';
 
 export const finalizer = 'networking.k8s.io/service-cidr-finalizer';
 /**
- * How long a deleted ServiceCIDR keeps its finalizer. Masters that have not seen the deletion yet may still allocate
- * addresses from it.
+ * The minimum time for which a deleted ServiceCIDR keeps its finalizer. Masters that have not seen the deletion yet may
+ * still allocate addresses from it.
  */
 const graceMs = 10_000;
 const readyMessage = 'Kubernetes Service CIDR is ready';

@@ -11,7 +11,7 @@ export interface CurrentCa {
   readonly caPem: string;
 }
 
-/** Calls `onChange` after every change of the CA bundle, until the controller stops. */
+/** Polls the CA bundle until the controller stops, and calls `onChange` whenever it differs from the previous poll. */
 export function followCa(ca: CurrentCa, { clock, signal }: ControllerContext, onChange: () => void): void {
   let known = ca.caPem;
   const look = () => {

@@ -1,7 +1,7 @@
 /**
- * Strips the data from the ConfigMaps and Secrets in the leader's caches, because they may be large and numerous.
- * Controllers need their identity and owners, the data of only a few (the root CA, tokens), and never `managedFields`.
- * A cluster with a gigabyte of them must not cost its leader a second gigabyte.
+ * Strips the data and `managedFields` from most ConfigMaps and Secrets in the leader's caches, because these objects
+ * may be large and numerous. Controllers need their identity and owners, but the data of only a few: the root CA,
+ * `cluster-info` and tokens. A cluster with a gigabyte of them must not cost its leader a second gigabyte.
  */
 import type { ConfigMap, Secret } from '../../api/generated/types/core-v1.ts';
 import type { TypedObject } from '../../api/types.ts';

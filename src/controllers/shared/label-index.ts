@@ -1,4 +1,7 @@
-/** Finds the objects that a selector may match without scanning their namespace. */
+/**
+ * An index by label that narrows down the objects that a selector may match. Only a selector without required labels
+ * needs a scan of the namespace.
+ */
 import type { TypedObject } from '../../api/types.ts';
 import type { Informer } from '../../client/informer.ts';
 

@@ -1,4 +1,4 @@
-/** Helpers for owner references. */
+/** Helpers for owner references and for deciding which objects a controller owns. */
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 
@@ -34,11 +34,14 @@ export const ownerIndexers = {
 };
 
 export interface Claim<T> {
-  /** Owned already and still selected. */
+  /**
+   * The objects that the owner controls and still selects. While the owner is being deleted, all objects that it
+   * controls.
+   */
   readonly owned: T[];
-  /** Selected and without a controller: to be adopted. */
+  /** The selected objects without a controller that the owner should adopt. */
   readonly adopt: T[];
-  /** Owned but no longer selected: to be released. */
+  /** The objects that the owner controls but no longer selects, and should release. */
   readonly release: T[];
 }
 

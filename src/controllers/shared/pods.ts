@@ -21,7 +21,10 @@ export function isReady(pod: Pod): boolean {
   return podCondition(pod, 'Ready')?.status === 'True';
 }
 
-/** Returns when the pod became ready, in milliseconds since 1970, or undefined if it is not ready. */
+/**
+ * Returns when the pod became ready, in milliseconds since 1970, or undefined if it is not ready. Returns 0 if its
+ * Ready condition has no transition time.
+ */
 export function readySinceMs(pod: Pod): number | undefined {
   const condition = podCondition(pod, 'Ready');
   if (condition?.status !== 'True') return undefined;

@@ -12,7 +12,10 @@ export type FindClaim = (name: string) => PersistentVolumeClaim | undefined;
 export interface ClaimPlan {
   readonly create: readonly PersistentVolumeClaim[];
   readonly update: readonly PersistentVolumeClaim[];
-  /** Whether a claim is terminating or still owned by the previous pod. The next pod must then wait for a new claim. */
+  /**
+   * Whether a claim is terminating or still owned by the ordinal's previous pod. No pod is then created for the ordinal
+   * until that claim is gone.
+   */
   readonly isStale: boolean;
 }
 
@@ -42,8 +45,8 @@ export function planClaims(
 }
 
 /**
- * Under `whenDeleted: Retain`, removes the set's owner reference from the `owned` claims, including those of ordinals
- * without a pod.
+ * Returns copies of the `owned` claims without the set's owner reference, including the claims of ordinals without a
+ * pod. Returns none under `whenDeleted: Delete`, and skips claims whose names do not match the set's templates.
  */
 export function releasedClaims(set: StatefulSet, owned: readonly PersistentVolumeClaim[]): PersistentVolumeClaim[] {
   if (set.spec?.persistentVolumeClaimRetentionPolicy?.whenDeleted === 'Delete') return [];
@@ -61,8 +64,8 @@ function belongsToPod({ metadata }: PersistentVolumeClaim, ordinal: number, set:
 }
 
 /**
- * Returns the owners whose deletion should delete the claim, per the retention policy. A claim with a foreign
- * controller keeps only its foreign owners.
+ * Returns the claim's desired owner references: its foreign owners, plus the pod or the set if the retention policy
+ * ties the claim to one of them. A claim with a foreign controller keeps only its foreign owners.
  */
 function ownersOf(
   set: StatefulSet,

@@ -156,8 +156,8 @@ function ownsPlannedClaim(pod: Pod, { create, update }: ClaimPlan): boolean {
 }
 
 /**
- * Whether this reconcile could lead to the deletion of claims: it updates a claim that then has an owner, or deletes a
- * scaled-down pod under `whenScaled: Delete`.
+ * Whether this reconcile endangers existing claims: it updates a claim that then has an owner, or deletes a scaled-down
+ * pod under `whenScaled: Delete`.
  */
 function endangersClaims(set: StatefulSet, deleted: readonly Pod[], plans: readonly ClaimPlan[]): boolean {
   if (plans.some(({ update }) => update.some(({ metadata }) => metadata?.ownerReferences?.length))) return true;

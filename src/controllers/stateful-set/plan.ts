@@ -2,7 +2,7 @@
  * Computes the next step and the status of a StatefulSet from its pods. A rollout takes many steps. Pure.
  *
  * An ordered set creates, replaces or deletes no pod while one of its desired pods with a lower ordinal is unavailable.
- * A parallel set scales all at once. Both update from the highest ordinal down.
+ * A parallel set scales in bursts, without waiting for its pods. Both update from the highest ordinal down.
  */
 
 import type { ControllerRevision, StatefulSet, StatefulSetStatus } from '../../api/generated/types/apps-v1.ts';
@@ -15,14 +15,17 @@ import { shortest } from '../shared/time.ts';
 import { burstReplicas } from '../workloads/burst.ts';
 import { ordinalOf, revisionOf } from './identity.ts';
 
-/** If `true` on a StatefulSet, unready pods of an old template are replaced instead of waited for. */
+/** If `true` on a StatefulSet, unavailable pods of an old template are replaced instead of waited for. */
 export const replaceBrokenAnnotation = 'trimast.io/replace-broken-pods';
 
 export interface StatefulSetObservation {
   readonly statefulSet: StatefulSet;
   /** The pods that the StatefulSet owns. */
   readonly pods: readonly Pod[];
-  /** The revision that all pods had when the last rollout completed. */
+  /**
+   * The revision that all pods had when the last rollout completed. Equals `update` if the status names no revision
+   * that exists, as for a new StatefulSet.
+   */
   readonly current: ControllerRevision;
   /** The revision of the desired template. */
   readonly update: ControllerRevision;
@@ -45,8 +48,8 @@ interface View {
   readonly set: StatefulSet;
   readonly isOrdered: boolean;
   /**
-   * The pods in ordinal order, with undefined for missing ones. It has at most `burstReplicas` more entries than there
-   * are pods.
+   * The pods in the desired range of ordinals, in order, with undefined for missing ones. It is cut off at
+   * `burstReplicas` more entries than there are pods.
    */
   readonly replicas: readonly (Pod | undefined)[];
   /** Pods outside the desired range of ordinals, highest first. */
@@ -112,8 +115,9 @@ function nextStep(view: View): Step {
 }
 
 /**
- * Creates missing pods and deletes finished or broken ones. Returns undefined if there are none and, for an ordered
- * set, all pods are available.
+ * Creates missing pods, and deletes finished ones whose backoff has expired or whose template is outdated. With
+ * `replaceBrokenAnnotation`, it also deletes unavailable outdated pods. Returns undefined if there is nothing to do
+ * and, for an ordered set, all desired pods are available.
  */
 function fill({ set, isOrdered, replicas, isHealthy, revisionAt, retryInMs }: View): Step | undefined {
   const start = set.spec?.ordinals?.start ?? 0;

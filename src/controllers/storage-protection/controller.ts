@@ -1,6 +1,7 @@
 /**
- * Removes the protection finalizer, which admission adds, from claims, volumes and VolumeAttributesClasses once they
- * are deleted and no longer in use (Kubernetes, "Storage Object in Use Protection").
+ * Maintains the protection finalizer of claims, volumes and VolumeAttributesClasses (Kubernetes, "Storage Object in Use
+ * Protection"). Admission adds it. This controller restores it if a live object loses it, and removes it once the
+ * object is deleted and no longer in use.
  */
 
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
@@ -76,8 +77,8 @@ export function storageProtectionController(context: ControllerContext): Runnabl
 }
 
 /**
- * Whether the claim in the volume's `claimRef` already names this volume. The binder writes the volume's phase last, so
- * the claim may be bound and in use before the volume is Bound.
+ * Whether the claim in the volume's `claimRef` already names this volume. False for a Released or Failed volume. The
+ * binder writes the volume's phase last, so the claim may be bound and in use before the volume is Bound.
  */
 async function isAboutToBeBound(client: ApiClient, { metadata, spec, status }: PersistentVolume): Promise<boolean> {
   const { namespace, name = '', uid } = spec?.claimRef ?? {};

@@ -1,6 +1,6 @@
 /**
- * Maintains the `Unused` condition of bound claims. While it is True, its transition time shows when the last pod
- * stopped using the claim.
+ * Maintains the `Unused` condition of bound claims. While it is True, its transition time shows when the controller
+ * first saw that no pod uses the claim.
  */
 import type { PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
@@ -12,7 +12,10 @@ import { isFinished } from '../shared/pods.ts';
 import { claimsOf, planUnused, tracksUse, unusedCondition } from './plan.ts';
 
 const workers = 4;
-/** After an upgrade no claim has the condition. This is the interval between the backfill writes. */
+/**
+ * The interval between the writes for claims that lack the condition at startup. After an upgrade, that can be every
+ * claim.
+ */
 const backfillIntervalMs = 50;
 /**
  * The retry delay after a forbidden status write. The controller's role in older Kubernetes versions does not allow
@@ -28,7 +31,10 @@ export function unusedClaimsController(context: ControllerContext): Runnable {
     old && isFinished(old) === isFinished(object) ? [] : claimsOf(object),
   );
   pods.addIndexer('claim', claimsOf);
-  /** The earliest time of the next write, by claim key. */
+  /**
+   * The earliest time of the next write, by claim key, for claims that await the backfill or whose last write was
+   * forbidden.
+   */
   const notBeforeMs = new Map<string, number>();
 
   const whenSynced = () => {

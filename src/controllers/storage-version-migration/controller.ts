@@ -40,12 +40,12 @@ export const storageVersionMigrations = {
 } as const;
 
 const workers = 2;
-/** The pause between pages, which limits a migration to 500 writes per second. */
+/** The pause between two pages, which limits a migration to about 500 writes per second. */
 const pauseMs = 100;
 const reportMs = 10_000;
 /** How long to wait for an unknown resource, because a migration may be applied together with its definition. */
 const waitForResourceMs = 60_000;
-/** Maps served resource names to the name under which their objects are stored. */
+/** Maps a resource whose objects are stored as another resource to the name of that resource. */
 const aliases: ReadonlyMap<string, string> = new Map([['events.events.k8s.io', 'events']]);
 
 type Definition = CustomResourceDefinition;

@@ -23,7 +23,10 @@ export interface Outcome {
 const maxMessageLength = 2_048;
 const definitionCondition = 'StorageMigrating';
 
-/** `RESOURCE.GROUP`, which is also the name of a custom resource's definition. */
+/**
+ * Returns the migrated resource as `RESOURCE.GROUP`, or as `RESOURCE` in the core group. For a custom resource, this is
+ * also the name of its definition.
+ */
 export function targetOf({ spec }: Migration): string {
   return [spec?.resource?.resource, spec?.resource?.group].filter(Boolean).join('.');
 }
@@ -65,7 +68,10 @@ function statusWith({ status }: Migration, condition: Omit<Condition, 'lastTrans
   return { ...status, conditions: withCondition<Condition>(status?.conditions, { ...condition, message }, nowMs) };
 }
 
-/** Returns the reason why rewriting the definition's objects could lose data, or undefined if it is safe. */
+/**
+ * Returns a reason to refuse the migration if the storage version is not served and there is no conversion webhook,
+ * because a rewrite could then drop fields. Otherwise returns undefined.
+ */
 export function refusalOf({ spec }: CustomResourceDefinition): string | undefined {
   const storage = spec.versions.find((version) => version.storage);
   if (storage?.served || spec.conversion?.strategy === 'Webhook') return undefined;
@@ -98,9 +104,9 @@ export function startOf({ status }: CustomResourceDefinition, migration: string)
 }
 
 /**
- * Returns the definition's status at the end of a migration, or undefined if its condition does not name this
- * migration. Old versions are removed from `storedVersions` only if every object was rewritten and the spec did not
- * change meanwhile; otherwise some objects may still be stored in them.
+ * Returns the definition's status at the end of a migration, or undefined if its condition does not say that this
+ * migration is running. Old versions are removed from `storedVersions` only if the migration succeeded and the spec did
+ * not change meanwhile; otherwise some objects may still be stored in them.
  */
 export function definitionAtEnd(
   definition: CustomResourceDefinition,

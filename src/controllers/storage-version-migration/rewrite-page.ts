@@ -19,7 +19,10 @@ export interface Progress {
   readonly objects: number;
 }
 
-/** Thrown if the API server permanently rejects the rewrite of an object. */
+/**
+ * Thrown if the API server rejects the rewrite of an object with a status code below 500 that is not in
+ * `transientCodes`.
+ */
 export class RewriteRefused extends Error {
   override readonly name = 'RewriteRefused';
 }

@@ -1,4 +1,4 @@
-/** A client whose lists and watches a test can delay or break. */
+/** Wraps a client so that a test can delay or break its lists and watches. */
 import type { GroupVersionResource } from '../../api/types.ts';
 import type { ApiClient, ListOptions } from '../../client/types.ts';
 

@@ -1,4 +1,4 @@
-/** Runs controllers against the fake API client. */
+/** Sets up a controller context for tests, with the fake API client or any other client. */
 import { EventRecorder } from '../../client/events.ts';
 import { InformerSet } from '../../client/informer-set.ts';
 import { FakeApiClient } from '../../client/testing/fake-api-client.ts';

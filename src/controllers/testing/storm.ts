@@ -1,7 +1,7 @@
 /**
- * Runs a controller under seeded random faults (a storm): pods start, fail and are deleted at any time, and the leader
- * changes between any two writes. The faults then stop, and the cluster must converge to the same state as without
- * them.
+ * Runs a controller under seeded random faults (a storm): pods start, fail and are deleted at any time, and any write
+ * may coincide with a leader change. The faults then stop, and the controller runs until the test's `isSettled` is
+ * true.
  */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
@@ -24,8 +24,8 @@ export interface StormOptions {
   readonly client?: FakeApiClient;
   readonly controller: (context: ControllerContext) => Runnable;
   /**
-   * Advanced on every event, so that the test never waits in real time. The client should use the same clock. Defaults
-   * to the system clock.
+   * Advanced after every event, so that the controller's timers do not wait in real time. The client should use the
+   * same clock. If absent, the system clock is used.
    */
   readonly clock?: ManualClock;
   /** User actions, run in order with random events in between. */
@@ -34,9 +34,15 @@ export interface StormOptions {
   readonly eventsPerAct?: number;
   /** Called after every event. */
   readonly invariant?: (client: FakeApiClient) => void;
-  /** The final phase of a running pod after the storm. If absent, pods run forever. */
+  /**
+   * Returns the phase in which a running pod ends after the storm. If the option is absent or returns undefined, the
+   * pod keeps running.
+   */
   readonly ending?: (pod: Pod) => 'Succeeded' | 'Failed' | undefined;
-  /** The final phase of a running pod during the storm. Default 'Failed'. */
+  /**
+   * Returns the phase in which a bound pod ends when a random event ends it during the storm, or undefined to leave the
+   * pod alone. Defaults to 'Failed'.
+   */
   readonly stormyEnding?: (pod: Pod, random: Prng) => 'Succeeded' | 'Failed' | undefined;
   readonly isSettled: (client: FakeApiClient) => boolean;
 }
@@ -134,7 +140,10 @@ async function befall(
   if (phase && !isFinished(pod)) setPhase(client, pod, phase);
 }
 
-/** Advances a pod one step: bound, then ready, then finished. A terminating pod is removed. */
+/**
+ * Advances a pod one step: bound, then ready, then finished if `ending` returns a phase. A terminating pod is deleted
+ * without a grace period.
+ */
 async function goOn(client: FakeApiClient, pod: Pod, ending: StormOptions['ending']): Promise<void> {
   if (pod.metadata?.deletionTimestamp) {
     if (pod.metadata.deletionGracePeriodSeconds !== 0)

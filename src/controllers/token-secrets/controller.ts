@@ -9,7 +9,7 @@ import { accountAnnotation, filled, planTokenSecret, tokenSecretType } from './p
 
 const workers = 2;
 
-/** Issues a token that is valid as long as the Secret and the account exist. */
+/** Issues a token for the account that is bound to the Secret. */
 export type IssueSecretToken = (secret: Secret, account: ServiceAccount) => Promise<string>;
 
 export interface TokenSecretsOptions extends CurrentCa {

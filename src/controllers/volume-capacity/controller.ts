@@ -18,8 +18,8 @@ import { capacityOf, isOurs, isSame } from './plan.ts';
 
 const lookAgainMs = 60_000;
 /**
- * The pause between refreshes grows by this much for each node on which the driver is registered. The pause limits the
- * queries, because every creation or deletion of a volume triggers a refresh.
+ * The pause between refreshes is this long per node on which the driver is registered, but at least `minRestMs`. It
+ * limits the queries, because every creation or deletion of a volume triggers a refresh.
  */
 const restForPlaceMs = 50;
 const minRestMs = 1_000;
@@ -76,8 +76,8 @@ export function volumeCapacityController(context: ControllerContext, call: CallD
   }
 
   /**
-   * Publishes the capacity of one topology segment, which all `places` share. Resolves with the object's name. If the
-   * query fails, the object is left unchanged.
+   * Publishes the capacity of one topology segment, which all `places` share. Resolves with the object's name, even if
+   * the query or the write fails, so that the caller keeps the existing object.
    */
   async function publish(
     storageClass: StorageClass,

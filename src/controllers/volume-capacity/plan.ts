@@ -38,7 +38,10 @@ export function capacityOf(
   };
 }
 
-/** Rounds down, so that the published capacity never exceeds the real one. */
+/**
+ * Rounds down to `publishedBits` significant bits, so that the published capacity does not exceed what the driver
+ * reported.
+ */
 export function rounded(bytes: bigint): bigint {
   const dropped = BigInt(Math.max(0, bytes.toString(2).length - publishedBits));
   return (bytes >> dropped) << dropped;

@@ -23,7 +23,7 @@ import { driverName, FakeStorage, rackLabel as nodeLabel, seedNodes } from './te
 
 const claims = 100;
 const seed = Number(process.env.TRIMAST_SEED ?? 1);
-/** Speeds up the clock, because driver retries take seconds. */
+/** The factor by which the test's clock runs faster than real time, because driver retries take seconds. */
 const faster = 100;
 const clock: Clock = {
   nowMs: () => systemClock.nowMs(),

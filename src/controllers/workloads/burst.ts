@@ -1,6 +1,9 @@
 /** Limits on the work that one workload causes at a time. */
 
-/** The maximum number of pods of one workload that one reconcile creates or deletes. */
+/**
+ * The maximum number of pods of one workload that a plan creates, or deletes, in one reconcile. It is also the batch
+ * size of `inBursts`.
+ */
 export const burstReplicas = 500;
 
 const podsCountedInMs = 20;
@@ -14,7 +17,7 @@ export function restMsFor(pods: number): number {
   return Math.min(Math.floor(pods / podsCountedInMs), maxRestMs);
 }
 
-/** Runs `write` for all items, one burst at a time. Stops at the first failure. */
+/** Runs `write` for all items, `burstReplicas` of them concurrently. After a failure, no further burst starts. */
 export async function inBursts<T>(items: readonly T[], write: (item: T) => Promise<unknown>): Promise<void> {
   for (let done = 0; done < items.length; done += burstReplicas)
     await Promise.all(items.slice(done, done + burstReplicas).map((item) => write(item)));

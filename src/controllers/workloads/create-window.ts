@@ -1,8 +1,9 @@
 /**
- * Back-pressure for bulk creates: limits the pods that are created and not yet in the cache.
+ * Back-pressure for bulk creates: large requests wait while too many created pods are not yet in the cache.
  *
  * Creating pods is cheaper than watching them. Without a limit, a large burst puts the pod cache minutes behind, and
- * with it the scheduler and every controller. Owners wait here in order, and small requests bypass the queue.
+ * with it the scheduler and every controller. Waiting owners are woken in order of arrival, and small requests bypass
+ * the queue.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import type { Informer } from '../../client/informer.ts';
@@ -15,7 +16,7 @@ type Created = PromiseSettledResult<Pod>[];
 
 interface Batch {
   readonly count: number;
-  /** The revision of the batch's last pod. */
+  /** The highest revision of the batch's pods, or 0 if none was created. */
   readonly revision: number;
 }
 

@@ -19,7 +19,7 @@ export class FailureBackoff {
     this.#maxMs = maxMs;
   }
 
-  /** Returns the remaining backoff, or 0 if no failure is recorded for the key. */
+  /** Returns the remaining backoff, or 0 if it has expired or no failure is recorded for the key. */
   remainingMs(key: string, nowMs: number): number {
     const failure = this.#failures.get(key);
     return failure ? Math.max(0, failure.atMs + backoffMs(failure.count - 1, this.#baseMs, this.#maxMs) - nowMs) : 0;

@@ -31,9 +31,12 @@ const budgets = new WeakMap<Informer<Pod>, PendingBudget>();
 
 export class PendingBudget {
   readonly #limitBytes: number;
-  /** By owner UID. Each of an owner's pods is charged at the largest size seen. */
+  /**
+   * The number of each owner's Pending or reserved pods, and the size at which each is charged, by owner UID. The size
+   * is the largest among the first pod seen and the owner's create requests.
+   */
   readonly #owners = new Map<string, { count: number; eachBytes: number }>();
-  /** Maps the UID of each Pending pod to the UID of its owner. */
+  /** Maps the UID of each Pending pod that has a controller to the UID of that controller. */
   readonly #charged = new Map<string, string>();
   #usedBytes = 0;
 

@@ -1,4 +1,4 @@
-/** Creates and deletes the pods of a workload, and records an event for each. */
+/** Creates and deletes the pods of a workload, and records events on the workload for successes and failures. */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
@@ -34,8 +34,8 @@ export class PodControl {
   }
 
   /**
-   * Creates pods in batches of 1, 8, 64, …, so that an exhausted quota does not cause a flood of rejections. Stops at
-   * the first failed batch.
+   * Creates as many of the pods as the budget for Pending pods allows, in batches of 1, 8, 64, …, so that an exhausted
+   * quota does not cause a flood of rejections. Stops at the first failed batch.
    */
   async create<W>(owner: TypedObject, wanted: readonly W[], podFor: (one: W) => Pod): Promise<void> {
     if (wanted.length === 0 || this.#isDoomed(owner)) return;
@@ -91,7 +91,8 @@ export class PodControl {
   }
 
   /**
-   * Records the event for a creation.
+   * Records the event for a creation. A rejection because the namespace is terminating gets no event, and stops further
+   * creations for the owner.
    *
    * @throws the creation's error, unless the namespace is terminating
    */

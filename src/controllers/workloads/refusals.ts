@@ -9,7 +9,10 @@ import { backoffMs } from '../../client/backoff.ts';
 const baseMs = 1_000;
 const maxMs = 5 * 60_000;
 
-/** Returns the remaining backoff, or 0. It doubles with every `replicas` rejected pods. */
+/**
+ * Returns the remaining backoff, or 0. It doubles with every `replicas` rejected pods that were created in the last ten
+ * minutes.
+ */
 export function refusedForMs(pods: readonly Pod[], replicas: number, nowMs: number): number {
   let count = 0;
   let lastMs = 0;
@@ -25,7 +28,10 @@ export function refusedForMs(pods: readonly Pod[], replicas: number, nowMs: numb
   return Math.max(0, lastMs + backoffMs(rounds - 1, baseMs, maxMs) - nowMs);
 }
 
-/** Whether the pod failed with a `status.reason` and without ever having a container. */
+/**
+ * Whether the pod failed with a `status.reason` and has no container statuses, which is taken to mean that its node
+ * rejected it.
+ */
 function isRefused({ status }: Pod): boolean {
   return status?.phase === 'Failed' && status.reason !== undefined && !status.containerStatuses?.length;
 }

@@ -1,4 +1,7 @@
-/** Keeps the ControllerRevisions of a workload: one for each template that it had. */
+/**
+ * Keeps the ControllerRevisions of a workload: one for its current template, and one for each earlier template that is
+ * still in use or within the history limit.
+ */
 import type { ControllerRevision } from '../../api/generated/types/apps-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';

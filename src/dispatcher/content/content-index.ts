@@ -35,7 +35,8 @@ interface Blob {
 /** Receives the reports of one heartbeat stream. */
 export interface ContentReporter {
   /**
-   * Applies a report of added and removed blobs. Digests are 32 bytes, as `latin1` strings.
+   * Applies a report of added and removed blobs. It is ignored unless this stream sent the node's latest `first`
+   * report. Digests are 32 bytes, as `latin1` strings.
    *
    * @throws RangeError if the node then has more than {@link maxBlobsPerNode} blobs
    */
@@ -44,7 +45,7 @@ export interface ContentReporter {
     readonly added: readonly string[];
     readonly removed: readonly string[];
   }): void;
-  /** Forgets the blobs that the stream reported. Called when the stream closes. */
+  /** Forgets the node's blobs, unless a newer stream has replaced this one. Called when the stream closes. */
   end(): void;
 }
 
@@ -85,7 +86,10 @@ export class ContentIndex {
     return [...(this.#blobs.get(digest)?.holders ?? [])];
   }
 
-  /** Chooses a source node for `receiver` and records the transfer. `mayServe` says whether a node is available. */
+  /**
+   * Chooses a source node for `receiver` and records the transfer, or returns undefined if there is none. Nodes in
+   * `failed` are skipped. `mayServe` says whether a node is available.
+   */
   find(
     digest: string,
     receiver: string,

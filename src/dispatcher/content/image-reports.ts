@@ -1,6 +1,6 @@
 /**
- * Ranks the image reports of nodes. A master cannot verify a report, so one from a node that was assigned a pod with
- * the image outranks all others. The reports of a revoked node are dropped.
+ * Ranks the image reports of nodes. A master cannot verify a report, so those from nodes that were assigned a pod with
+ * the image outrank those from other nodes. When a node is revoked, the images that only it has reported are dropped.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { isMirrorPod } from '../../api/meta/pod-references.ts';

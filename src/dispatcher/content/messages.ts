@@ -23,8 +23,8 @@ const maxNameLength = 1_000;
 const maxFailed = 100;
 
 /**
- * Applies a node's report of added and removed blobs. An invalid report is only logged, so that it does not interrupt
- * the node's heartbeats.
+ * Applies a node's report of added and removed blobs. An invalid report is logged instead of thrown, so that it does
+ * not interrupt the node's heartbeats.
  */
 export function takeReport(reporter: ContentReporter, report: ContentReport, logger: Logger): void {
   try {

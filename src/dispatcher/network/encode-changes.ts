@@ -1,4 +1,7 @@
-/** Most changes go to many agents, so each is encoded once and its bytes are copied into every message. */
+/**
+ * Encodes the changes in network stream responses. Most changes go to many agents, so their encoded bytes are cached
+ * and copied into each message.
+ */
 import { create, type MessageInitShape, toBinary, type UnknownField } from '@bufbuild/protobuf';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { type Assignment, AssignmentSchema } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';

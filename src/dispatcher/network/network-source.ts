@@ -132,8 +132,8 @@ export class NetworkSource {
   }
 
   /**
-   * Returns the items that changed after `revision`, or undefined if the log does not reach back that far. `revision`
-   * may be ahead of this master.
+   * Returns the items that changed after `revision`, or undefined if an informer is listing or the log does not reach
+   * back that far. `revision` may be ahead of this master.
    */
   touchedSince(revision: number): Item[] | undefined {
     const now = this.revision;
@@ -141,7 +141,10 @@ export class NetworkSource {
     return this.#touched.since(Math.min(revision, now));
   }
 
-  /** Returns the item's current JSON, or undefined if it does not exist or is out of scope. */
+  /**
+   * Returns the item's current JSON, or undefined if it does not exist or is a pod that has no address or is out of
+   * scope.
+   */
   resolve(node: string | undefined, item: Item): Uint8Array | undefined {
     const { resource, namespace, name } = parseItem(item);
     if (resource === 'pods' && node !== undefined && !this.#scope.includes(node, item)) return undefined;

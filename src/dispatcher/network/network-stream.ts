@@ -89,7 +89,7 @@ export class NetworkStream {
     this.#call.emit('error', { code, details });
   }
 
-  /** Sends the current list of nodes to avoid. */
+  /** Sends the current list of nodes to avoid. Does nothing before the first message, which carries the list itself. */
   tellSuspects(): void {
     if (this.#begun && !this.#abort.signal.aborted) this.#suspects.tell();
   }

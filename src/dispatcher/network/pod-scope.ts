@@ -2,7 +2,7 @@
  * Computes which pods each node needs: its own, and the peers named by the policies that select its own pods. Services
  * and DNS use EndpointSlices, not pods. No I/O.
  *
- * A pod counts as a node's own from its binding, so the node has the peers before the pod starts. Rules only allow
+ * A pod counts as a node's own from its binding, so the peers are usually sent before the pod starts. Rules only allow
  * peers, so a missing pod denies traffic. A stale one could allow it, because addresses are reused: a pod that leaves a
  * node's scope is therefore sent as removed.
  */
@@ -16,7 +16,10 @@ import { hasAddress } from './slim.ts';
 /** Called with the pods that have changed for the node, or entered or left its scope. */
 export type Notify = (node: string, pods: Iterable<Item>) => void;
 
-/** The pods that a NetworkPolicy rule names as peers. Equal rules share one group. */
+/**
+ * The pods that a NetworkPolicy rule names as peers, or that have a named port which an egress rule refers to. Equal
+ * selections share one group.
+ */
 interface PeerGroup {
   readonly key: string;
   /** The namespace of the members, or undefined if they can be in any namespace. */

@@ -64,8 +64,8 @@ export function slimNetworkPod({ metadata, spec, status }: Pod): Pod {
 }
 
 /**
- * Reduces a pod without an address. Such a pod is not sent to nodes, but once it is bound, its labels and node are kept
- * to find the policy peers that its node needs.
+ * Reduces a pod for which `hasAddress` is false. Such a pod is not sent to nodes, but while it is bound and unfinished,
+ * its labels and node are kept to find the policy peers that its node needs.
  */
 export function untoldPod({ metadata, spec, status }: Pod): Pod {
   if (!spec?.nodeName || status?.phase === 'Succeeded' || status?.phase === 'Failed')
@@ -74,7 +74,7 @@ export function untoldPod({ metadata, spec, status }: Pod): Pod {
   return { metadata: { ...identity(metadata), ...labels(metadata) }, spec: { nodeName, hostNetwork, containers: [] } };
 }
 
-/** Whether the pod has an IP address and has not finished. Other pods are not sent to nodes. */
+/** Whether the pod has an IP address and has not finished. The network stream sends no other pods. */
 export function hasAddress(pod: Pod): boolean {
   const { phase, podIP } = pod.status ?? {};
   return podIP !== undefined && podIP !== '' && phase !== 'Succeeded' && phase !== 'Failed';

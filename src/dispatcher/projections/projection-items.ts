@@ -1,6 +1,6 @@
 /**
- * The items `trustanchors` and `podcertificates`, for the nodes whose pods project them. They are derived from several
- * objects and have no revision of their own, so an agent that resumes is always sent them again.
+ * Provides the assignment items `trustanchors` and `podcertificates` to the nodes whose pods project them. They are
+ * derived from several objects and have no revision of their own, so an agent that resumes is always sent them again.
  */
 import type { ClusterTrustBundle, PodCertificateRequest } from '../../api/generated/types/certificates-v1.ts';
 import {
@@ -64,7 +64,7 @@ export class ProjectionItems {
     this.ready = Promise.all([listed(this.#bundles), listed(this.#requests)]);
   }
 
-  /** The item's JSON. The caller has checked that a pod of the node refers to it. */
+  /** Returns the item's JSON. The caller must have checked that a pod of the node refers to it. */
   resolve(node: string, item: Item): Uint8Array {
     const { resource, name } = parseItem(item);
     return resource === 'trustanchors' ? this.#anchors(name) : encode(this.#statuses(node, item));

@@ -10,7 +10,7 @@ import { type Neighbour, Ring, watchedByEach } from '../../network/neighbours.ts
 import { heartbeatIntervalMs, maxDoubts, reportLifeMs, suspicionProbeMs } from '../limits.ts';
 import { cutOff, type Doubt, suspects } from './judge.ts';
 
-/** The delay allowed for a heartbeat before the node counts as silent. */
+/** How late a heartbeat may be before the node counts as silent. */
 const heartbeatDelayMs = 500;
 
 export interface SuspicionsOptions {
@@ -66,7 +66,10 @@ export class Suspicions {
     return nodes;
   }
 
-  /** Records the unreachable nodes from one node's heartbeat. */
+  /**
+   * Records the nodes that one heartbeat reports as unreachable, replacing the reporter's earlier reports. A reporter
+   * that lists itself means that its own link is down.
+   */
   reported(reporter: string, unreachable: readonly string[]): void {
     const { clock, signal } = this.#options;
     const nowMs = clock.monotonicMs();

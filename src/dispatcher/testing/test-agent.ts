@@ -1,4 +1,7 @@
-/** The agent's end of a session, for tests. It records what it receives and lets a test wait for it. */
+/**
+ * A fake agent for tests, which opens a real gRPC session. It records the messages that tests inspect, and lets a test
+ * wait for them.
+ */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type * as grpc from '@grpc/grpc-js';
 import type { TypedObject } from '../../api/types.ts';
@@ -28,7 +31,7 @@ export class TestAgent {
   welcome: Welcome | undefined;
   /** The objects currently assigned to the agent, by `resource/namespace/name`. */
   readonly objects = new Map<string, TypedObject>();
-  /** Every change in order: `SET pods/default/a` or `REMOVE …`. */
+  /** Every change received, in order, such as `SET pods/default/a` or `REMOVE pods/default/a`. */
   readonly changes: string[] = [];
   readonly chunks: { changes: number; bytes: number; revision: number }[] = [];
   readonly acks: StatusAck[] = [];
@@ -85,7 +88,7 @@ export class TestAgent {
     }
   }
 
-  /** Resolves with the status that ended the stream. */
+  /** Resolves with the stream's error. It never resolves if the stream ends without one. */
   async failure(): Promise<grpc.ServiceError> {
     while (!this.error) await new Promise<void>((resolve) => this.#waiters.add(resolve));
     return this.error;

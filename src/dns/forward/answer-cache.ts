@@ -42,7 +42,7 @@ export class AnswerCache {
     }
   }
 
-  /** Returns a copy of the response with its TTLs reduced by its age. */
+  /** Returns a copy of the response with its TTLs reduced by its age, or undefined if it is missing or expired. */
   get(key: string): Buffer | undefined {
     const entry = this.#entries.get(key);
     if (!entry) return undefined;

@@ -1,7 +1,7 @@
 /**
- * Sends one query to one server and waits for the response. Each UDP query uses its own connected socket, so its source
- * port is random and only that server's packets arrive. Packets that do not match the query are ignored until the
- * timeout.
+ * Sends one DNS query to one server and waits for the response. Each UDP query uses its own connected socket, so its
+ * source port is random and only that server's packets arrive. A response that does not match the query is ignored over
+ * UDP, and is an error over TCP.
  */
 import { createSocket } from 'node:dgram';
 import { isIPv6 } from 'node:net';
@@ -49,7 +49,10 @@ export function exchangeUdp<T>(
   });
 }
 
-/** @throws Error if no response arrives */
+/**
+ * @throws Error if the connection fails or closes early, the signal aborts, or `read` returns undefined for the
+ * response
+ */
 export function exchangeTcp<T>(
   server: Server,
   message: Buffer,

@@ -22,7 +22,10 @@ export interface ForwarderOptions {
 
 interface Route {
   readonly suffix: Labels;
-  /** The server that most recently responded comes first. */
+  /**
+   * The servers in the order in which they are tried. One that answers moves to the front. One that fails, or returns
+   * SERVFAIL or REFUSED, moves to the back.
+   */
   readonly servers: Server[];
 }
 

@@ -1,4 +1,7 @@
-/** Checks the age of the newest backup across all masters, since each leader may have written to its own directory. */
+/**
+ * Checks the age of the newest backup across all masters, since each leader may have written to its own directory. It
+ * also passes on the masters' warnings about their backup targets.
+ */
 import { backupGraceMs as graceMs } from '../../backup/health.ts';
 import { type BackupTarget, firstDueMs, nextDueMs, parseBackupName, parseSchedule } from '../../backup/index.ts';
 import { findingsOf } from '../findings.ts';
@@ -18,7 +21,7 @@ export async function readBackups(
     .flatMap(({ name }) => parseBackupName(name) ?? [])
     .filter((backup) => backup.clusterId === clusterId && !ignoredNames?.has(backup.name))
     .map(({ takenAt }) => Date.parse(takenAt))
-    // Ignores backups dated in the future, which would hide that no new ones are taken.
+    // Ignores backups dated more than `graceMs` in the future, which would hide that no new ones are taken.
     .filter((takenMs) => takenMs <= Date.now() + graceMs);
   return {
     place: target.description,

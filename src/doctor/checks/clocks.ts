@@ -3,7 +3,10 @@ import { findingsOf, label } from '../findings.ts';
 import type { Finding, TimedReport } from '../types.ts';
 
 const { ok, warning, failure } = findingsOf('clocks');
-/** With an offset above a minute, other hosts reject new tokens, and eventually new certificates, as not yet valid. */
+/**
+ * The offsets above which a clock is reported. A large offset can make other hosts reject new tokens and certificates
+ * as not yet valid.
+ */
 const maxOffsetMs = { warning: 1_000, failure: 60_000 } as const;
 
 export function checkClocks(reports: readonly TimedReport[]): Finding[] {

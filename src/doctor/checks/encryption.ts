@@ -1,4 +1,7 @@
-/** Checks that every node encrypts pod traffic if any does. `ports.ts` probes the tunnels. Pure. */
+/**
+ * Checks that every node encrypts pod traffic if any does, and reports the nodes' WireGuard problems. `ports.ts`
+ * reports unreachable tunnels. Pure.
+ */
 import { findingsOf, label } from '../findings.ts';
 import type { Finding, HostReport } from '../types.ts';
 

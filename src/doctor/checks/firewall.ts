@@ -1,4 +1,7 @@
-/** Checks whether host firewalls let pod traffic pass. The ports between machines are probed by `ports.ts`. Pure. */
+/**
+ * Checks whether host firewalls let pod traffic pass, and lists what a new host's firewall must allow. `ports.ts`
+ * reports closed ports between machines. Pure.
+ */
 import {
   closedToPods,
   describeClosed,

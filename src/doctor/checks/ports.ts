@@ -1,4 +1,4 @@
-/** Checks whether every member can reach the ports that it needs on the others. Pure. */
+/** Reports the ports and tunnels of other members that a member probed and could not reach. Pure. */
 import { openPortsCommand } from '../../network/firewall/advice.ts';
 import { tunnelPort } from '../../network/pods/plan.ts';
 import { findingsOf, label } from '../findings.ts';

@@ -1,5 +1,5 @@
 /**
- * Reports failed, stale and suspended volume backups, and S3 keys given to nodes that can also access the state
+ * Reports failed, stale and suspended volume backups. It also warns if the S3 keys given to nodes can access the state
  * backups. Pure.
  */
 import { sharedKeysAnnotation, sharedKeysRemedy } from '../../api/volume-backups/shared-keys.ts';

@@ -1,10 +1,13 @@
-/** Enforces etcd's rules for transactions: a limit on operations, and no key written twice. */
+/**
+ * Enforces etcd's rules for transactions: it limits the number of operations, and rejects a key that is put twice, or
+ * both put and deleted.
+ */
 import { covers } from '../../store/command.ts';
 import type { KeyRange, Operation, Transaction } from '../../store/types.ts';
 import { etcdError } from './errors.ts';
 import { maxTransactionOps } from './limits.ts';
 
-/** @throws GrpcError */
+/** @throws GrpcError if the transaction has too many operations or conflicting writes */
 export function checkTransaction(transaction: Transaction): void {
   checkCount(transaction, maxTransactionOps);
   checkWrites(transaction.success);

@@ -1,7 +1,7 @@
 /**
- * etcdserverpb.Cluster on top of Raft membership. Every member joins as a learner, because a voter without the log
- * endangers the quorum. It is promoted automatically once it has caught up, or with `etcdctl member promote` if it was
- * added as a learner.
+ * Implements etcdserverpb.Cluster on top of Raft membership. Every member joins as a learner, because a voter without
+ * the log endangers the quorum. It is promoted automatically once it has caught up, unless it was added with
+ * `--learner`, which requires `etcdctl member promote`.
  */
 import {
   MemberAddRequestSchema,

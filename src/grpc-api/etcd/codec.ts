@@ -1,6 +1,6 @@
 /**
- * Decodes requests and encodes responses of the KV and Watch services, directly to and from the store's types. It is
- * handwritten because these are the hot paths. A test compares it with the generated code.
+ * Decodes requests and encodes responses of the KV and Watch services (except Compact), directly to and from the
+ * store's types. It is handwritten because these are the hot paths. A test compares it with the generated code.
  */
 
 import { type Pieces, ProtoReader, ProtoWriter, varintBytes } from '../../lib/lean-grpc/index.ts';
@@ -297,7 +297,7 @@ export function writeKeyValues(writer: ProtoWriter, field: number, items: readon
   else for (const item of items) writeKeyValue(writer, field, item);
 }
 
-/** Larger responses are encoded lazily, in chunks of about this size. */
+/** A list of KeyValues that is larger than this is encoded lazily, in chunks of about this size. */
 const laterBytes = 64 * 1024;
 /** The approximate size of a KeyValue without its value. */
 const keyValueOverheadBytes = 48;
@@ -325,7 +325,10 @@ function keyValuePieces(field: number, items: readonly KeyValue[]): Pieces {
   };
 }
 
-/** Returns the message length that {@link writeKeyValue} produces, without reading the value. */
+/**
+ * Returns the length of the KeyValue message that {@link writeKeyValue} produces, without its tag and length prefix. It
+ * uses `item.length` if present, to avoid reading the value.
+ */
 function keyValueBytes(item: KeyValue): number {
   const number = (value: number) => (value === 0 ? 0 : 1 + varintBytes(value));
   const bytes = (length: number) => (length === 0 ? 0 : 1 + varintBytes(length) + length);
@@ -343,7 +346,7 @@ export function writeRangeAnswer(writer: ProtoWriter, answer: RangeAnswer): void
   writer.number(4, answer.count);
 }
 
-/** Writes a header with only a revision, as etcd does for the results within a transaction. */
+/** Writes a header with only a revision, for a result within a transaction. */
 function writeRevision(writer: ProtoWriter, revision: number): void {
   const start = writer.open(1);
   writer.number(3, revision);
@@ -383,7 +386,7 @@ export function writeTransactionResults(
   }
 }
 
-/** Whether any of the results is a write. */
+/** Whether the results, including nested ones, contain a put or a delete that removed a key. */
 export function hasWritten(results: readonly OperationResult[]): boolean {
   return results.some(
     (result) =>

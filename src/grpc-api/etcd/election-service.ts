@@ -1,4 +1,4 @@
-/** v3electionpb.Election. */
+/** Implements etcd's v3electionpb.Election service on top of the queue in `session.ts`. */
 import {
   CampaignRequestSchema,
   CampaignResponseSchema,
@@ -86,7 +86,10 @@ export function electionMethods(store: Store, header: HeaderSource): [string, Me
   ];
 }
 
-/** Streams every value of each successive leader, in order. */
+/**
+ * Streams the current leader's value, and then its updates and those of later leaders. A leader that comes and goes
+ * between two deliveries of the watch is skipped.
+ */
 function observe(store: Store, header: HeaderSource, prefix: string, call: Call): void {
   let leading: string | undefined;
   const tell = (item: KeyValue, revision: number): void => {

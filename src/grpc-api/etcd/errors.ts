@@ -1,4 +1,7 @@
-/** etcd's error codes and messages. They must match exactly, because clients distinguish errors by them. */
+/**
+ * etcd's error codes and messages, and the mapping of store errors to them. They must match etcd's exactly, because
+ * clients distinguish errors by them.
+ */
 
 import { GrpcError, type GrpcStatus, grpcStatus } from '../../lib/lean-grpc/index.ts';
 import { StoreError, type StoreErrorCode } from '../../store/types.ts';
@@ -68,7 +71,10 @@ const ofProposal: Readonly<Record<string, EtcdErrorName>> = {
   stopped: 'stopped',
 };
 
-/** Converts a StoreError to etcd's equivalent. Other errors are returned unchanged. */
+/**
+ * Converts a StoreError to etcd's equivalent, or to INVALID_ARGUMENT if etcd has none. Other errors are returned
+ * unchanged.
+ */
 export function toEtcdError(error: unknown): unknown {
   if (!(error instanceof StoreError)) return error;
   const known = ofStore[error.code];

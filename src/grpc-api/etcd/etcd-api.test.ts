@@ -1,4 +1,7 @@
-/** Tests every service over real connections, with grpc-js as the client and a single-replica store in memory. */
+/**
+ * Tests the etcd API's services and HTTP endpoints over real connections, against a single-replica store in memory. The
+ * gRPC client is grpc-js.
+ */
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { create as createMessage, fromBinary, toBinary } from '@bufbuild/protobuf';

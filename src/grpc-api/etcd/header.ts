@@ -1,4 +1,4 @@
-/** The header of every response: cluster ID, member ID, store revision and Raft term. */
+/** Builds etcd's ResponseHeader: cluster ID, member ID, store revision and Raft term. */
 import { createHash } from 'node:crypto';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { ResponseHeaderSchema } from '../../gen/etcd/etcdserverpb/rpc_pb.ts';

@@ -1,5 +1,6 @@
 /**
- * grpc.health.v1.Health for etcd clients. The status is SERVING while a leader is known and this master is not stale.
+ * Implements grpc.health.v1.Health for etcd clients. The status is SERVING while a leader is known and this master is
+ * not stale.
  */
 import { type Call, GrpcError, grpcStatus, type Method, ProtoReader, ProtoWriter } from '../../lib/lean-grpc/index.ts';
 

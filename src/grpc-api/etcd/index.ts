@@ -46,11 +46,11 @@ export interface EtcdApiOptions {
   readonly directory: MemberDirectory;
   /** If absent, the listener uses no TLS. For tests. */
   readonly tls?: { readonly caFile: string; readonly certFile: string; readonly keyFile: string } | undefined;
-  /** If absent, every client in `etcdClientOrganizations` may call every method. */
+  /** Adds checks per connection and per method. If absent, every client that may connect can call every method. */
   readonly entrance?: EtcdEntrance | undefined;
   /**
-   * Ends watches when this master becomes stale. If absent, losing the leader ends only the streams whose clients
-   * require a leader.
+   * Ends and refuses watches, and fails the gRPC health check, while this master is stale. If absent, losing the leader
+   * ends only streams whose clients require a leader.
    */
   readonly serving?: Serving | undefined;
   readonly userLimits?: EtcdUserLimits | undefined;

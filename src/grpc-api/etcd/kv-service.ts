@@ -1,4 +1,4 @@
-/** etcdserverpb.KV. */
+/** Implements etcd's etcdserverpb.KV service on top of the store. */
 import { CompactionRequestSchema, CompactionResponseSchema } from '../../gen/etcd/etcdserverpb/rpc_pb.ts';
 import { type Call, type Method, ProtoReader, ProtoWriter } from '../../lib/lean-grpc/index.ts';
 import type { OperationResult, Store, TransactionResult } from '../../store/types.ts';

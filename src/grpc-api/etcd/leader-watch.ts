@@ -1,6 +1,7 @@
 /**
- * Implements `hasleader: true` (etcd's `WithRequireLeader`). Calls with this header are rejected while there is no
- * leader, and their streams end after `leaderlessLimitMs` without a leader. Clients thus leave a partitioned member.
+ * Implements the header `hasleader: true` (etcd's `WithRequireLeader`). Calls with it are rejected while there is no
+ * leader, and their watch and keep-alive streams end after `leaderlessLimitMs` without one. Clients thus leave a
+ * partitioned member.
  */
 import type { Call, Method } from '../../lib/lean-grpc/index.ts';
 import type { Proposer } from '../../raft/types.ts';

@@ -1,4 +1,4 @@
-/** etcdserverpb.Lease. */
+/** Implements etcd's etcdserverpb.Lease service on top of the store. */
 import {
   LeaseGrantRequestSchema,
   LeaseGrantResponseSchema,

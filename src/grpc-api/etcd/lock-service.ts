@@ -1,4 +1,4 @@
-/** v3lockpb.Lock. */
+/** Implements etcd's v3lockpb.Lock service on top of the queue in `session.ts`. */
 import {
   LockRequestSchema,
   LockResponseSchema,

@@ -1,6 +1,6 @@
 /**
- * Kubernetes objects share the key space, and etcd clients may read and watch them. Writes are rejected, because they
- * would bypass the rules of the Kubernetes API.
+ * Rejects writes by etcd clients to Kubernetes objects and the masters' internal keys, which share the key space. Such
+ * writes would bypass the rules of the Kubernetes API. Reads and watches are not restricted here.
  */
 
 import { GrpcError, grpcStatus } from '../../lib/lean-grpc/index.ts';

@@ -1,6 +1,7 @@
 /**
- * The queue that locks and elections share. Each waiter creates a key with its lease under a common prefix, and the
- * oldest key is the holder. Waiters are thus ordered by the log, and one whose lease expires leaves the queue.
+ * Implements the queue that locks and elections use. Each waiter creates a key with its lease under a common prefix,
+ * and the oldest key is the holder. Waiters are thus ordered by the Raft log, and one whose lease expires leaves the
+ * queue.
  */
 import { type KeyValue, prefixEnd, type Store, StoreError, type Watch } from '../../store/types.ts';
 import { defaultSessionSeconds } from './limits.ts';

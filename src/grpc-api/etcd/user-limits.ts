@@ -10,8 +10,8 @@ export interface EtcdUserLimits {
 }
 
 /**
- * Per user: half of the port's connection limit, and several times the calls and watches that a busy kube-apiserver
- * keeps open.
+ * The limits per user. The one for connections is half of the port's limit. Those for calls and watches are meant to
+ * leave ample room for a busy kube-apiserver.
  */
 export const defaultUserLimits: EtcdUserLimits = { connections: 5_000, calls: 20_000, watches: 100_000 };
 

@@ -1,6 +1,7 @@
 /**
- * etcdserverpb.Watch, with many watches per stream. If the client stops reading, its watches pause and later resume
- * from history, so events do not pile up for a slow client. Events are encoded once for all watchers.
+ * Implements etcd's etcdserverpb.Watch service, with many watches per stream. If the client stops reading, its watches
+ * pause and later resume from history, so events do not pile up for a slow client. Watches that receive the same batch
+ * of events share its encoding.
  */
 
 import { type Call, type Method, ProtoWriter } from '../../lib/lean-grpc/index.ts';
@@ -247,7 +248,10 @@ class WatchStream {
   }
 }
 
-/** Encodes each event as field 11 of a WatchResponse, once for all watches of the batch. */
+/**
+ * Encodes each event as field 11 of a WatchResponse. If `events` is the whole batch, the result is cached on the batch
+ * for its other watches.
+ */
 function encodedEvents(events: readonly WatchEvent[], batch: WatchBatch, withPrevious: boolean): readonly Uint8Array[] {
   const slot = withPrevious ? encodingSlots.withPrevious : encodingSlots.plain;
   const known = batch.encodings[slot] as readonly Uint8Array[] | undefined;

@@ -24,14 +24,18 @@ export type StreamCall =
       readonly operation: RangeOperation;
       readonly serializable: boolean;
     }
-  /** An invalid call, with the reason. */
+  /** A call that sets no operation or exceeds a limit. `message` says which. */
   | { readonly number: number; readonly type: 'invalid'; readonly message: string };
 
 const noBytes: Uint8Array = new Uint8Array(0);
 const noCompares = [] as const;
 const operators: readonly (CompareOperator | undefined)[] = [undefined, '=', '!=', '<', '>'];
 
-/** @throws GrpcError if the bytes are not a valid StreamRequest */
+/**
+ * Calls `visit` for each call of a StreamRequest, in order.
+ *
+ * @throws GrpcError if the bytes are not a valid StreamRequest. Earlier calls have been visited by then.
+ */
 export function readCalls(bytes: Uint8Array, visit: (call: StreamCall) => void): void {
   const reader = new ProtoReader(bytes);
   while (reader.next()) {

@@ -1,4 +1,4 @@
-/** `trimast.kv.v1.KvService`. Its `.proto` file documents the guarantees for clients. */
+/** Implements `trimast.kv.v1.KvService`. Its `.proto` file documents the guarantees for clients. */
 import { Reason } from '../../gen/trimast/kv/v1/kv_pb.ts';
 import { type Call, GrpcError, type Method, ProtoWriter } from '../../lib/lean-grpc/index.ts';
 import { maxMessageBytes } from '../../lib/lean-grpc/limits.ts';
@@ -122,7 +122,7 @@ class KvStream {
     this.#answered();
   }
 
-  /** The responses of one event loop turn are sent together. */
+  /** Sends the responses of one event loop turn together, or earlier once they reach `responseBytes`. */
   #answered(): void {
     this.#inFlight--;
     if (this.#writer.length >= responseBytes) this.#flush();
@@ -156,7 +156,7 @@ class KvStream {
   }
 }
 
-/** Returns an error message if the transaction writes a protected key, otherwise undefined. */
+/** Returns an error message if either branch of the transaction would write a protected key, otherwise undefined. */
 function protectionOf(transaction: Extract<StreamCall, { type: 'write' }>['transaction']): string | undefined {
   const [first] = transaction.success;
   if (transaction.success.length === 1 && !transaction.failure && first?.type === 'put') {

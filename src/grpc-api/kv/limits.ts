@@ -1,6 +1,6 @@
 /** The limits of the streaming KV API. */
 
-/** The limit on pending calls per stream. Beyond it, the server stops reading. */
+/** The limit on pending calls per stream. Once it is reached, the server stops reading further messages. */
 export const maxCallsInFlight = 4_096;
 /** Reading resumes when fewer calls than this are pending. */
 export const resumeCallsInFlight = 2_048;

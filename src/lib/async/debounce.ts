@@ -1,4 +1,7 @@
-/** A timer for background work. It fires when other work pauses, or after a maximum delay. */
+/**
+ * A timer for background work. It fires after a quiet period without other activity, or at the latest after a maximum
+ * delay.
+ */
 import type { Clock } from '../clock.ts';
 
 /** Timers may fire up to this much early. */
@@ -8,7 +11,7 @@ export interface DebounceOptions {
   readonly clock: Clock;
   /** The quiet period required before the timer fires. */
   readonly quietMs: number;
-  /** The maximum delay after the first {@link Debounce.await}. */
+  /** The maximum delay after the call of {@link Debounce.await} that scheduled the timer. */
   readonly mostMs: number;
   /** If this returns true when the timer is due, the timer waits for another quiet period, within the maximum delay. */
   readonly isBusy?: (() => boolean) | undefined;
@@ -18,7 +21,7 @@ export interface DebounceOptions {
 export class Debounce {
   readonly #options: DebounceOptions;
   #firstMs = 0;
-  /** The end of the current quiet period. */
+  /** The time at which the required quiet period will have passed, unless it is disturbed again. */
   #quietFromMs = Number.NEGATIVE_INFINITY;
   #cancel: (() => void) | undefined;
 

@@ -1,6 +1,8 @@
 import { Semaphore } from './semaphore.ts';
 
-/** A semaphore per key: runs `atOnce` tasks (default 1) concurrently for each key. Keys do not block each other. */
+/**
+ * A semaphore per key: runs up to `atOnce` tasks (default 1) concurrently for each key. Keys do not block each other.
+ */
 export class KeyedSemaphore {
   readonly #turns = new Map<string, { readonly turns: Semaphore; users: number }>();
   readonly #atOnce: number;

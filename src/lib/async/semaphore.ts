@@ -7,7 +7,7 @@ export class Semaphore {
     this.#free = atOnce;
   }
 
-  /** @throws the error of `work`, or the signal's reason if it aborts while the task is queued */
+  /** @throws the error of `work`, or the signal's reason if it aborts before the task is admitted */
   async run<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     await this.#turn(signal);
     try {

@@ -4,9 +4,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 const defaultWait = { tries: 10, pauseMs: 1_000 };
 
 /**
- * Makes a change that may cause its own reply to be lost, such as removing the master that serves the request.
+ * Makes a change that may cause its own reply to be lost, such as removing the master that serves the request. If
+ * `change` fails, it polls `isDone`.
  *
- * @throws the error of `change`, unless `isDone` confirms that the change took effect
+ * @throws the error of `change`, unless `isDone` confirms that the change took effect. An error of `isDone` is passed
+ * on.
  */
 export async function settleOutcome(
   change: () => Promise<unknown>,

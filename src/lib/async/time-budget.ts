@@ -1,8 +1,8 @@
 /**
- * The time that a task may use in one event loop turn: as long as the rest of the turn took, within bounds.
- *
- * At the upper bound the thread is overloaded, and the budget counts CPU time. On a host that is short of CPU, a single
- * preemption would otherwise use up the budget and starve the task.
+ * Tracks the time that a task may use in one event loop turn: as long as other work has just occupied the thread,
+ * between a given minimum and `longestMs`.
+ *  At the upper bound the thread is overloaded, and the budget counts CPU time. On a host that is short of CPU, a
+ *  single preemption would otherwise use up the budget and starve the task.
  */
 
 const longestMs = 50;

@@ -36,8 +36,9 @@ function beginSlice(): void {
 let backlogs = 0;
 
 /**
- * Resolves in a later event loop turn, once no loop with `isBacklog` is running, or after `mostMs`. Callers use it to
- * batch the output of these loops: a message with a hundred changes costs little more than a message with one.
+ * Resolves in a later event loop turn, once no loop with `isBacklog` is waiting for its next slice, or after `mostMs`.
+ * Callers use it to batch the output of these loops, because one message with many changes is much cheaper than a
+ * message per change.
  */
 export async function backlogsDone(mostMs: number): Promise<void> {
   const untilMs = performance.now() + mostMs;

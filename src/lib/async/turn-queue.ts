@@ -15,7 +15,10 @@
  */
 import { TimeBudget } from './time-budget.ts';
 
-/** The total cost of the callers that may proceed without waiting in one event loop turn. */
+/**
+ * Callers proceed without waiting until their total cost in one event loop turn reaches this, provided that nobody is
+ * queued.
+ */
 const freeCostPerTurn = 32;
 const shortestBudgetMs = 10;
 
@@ -73,8 +76,8 @@ export class TurnQueue {
     this.#flows.delete(flow);
     if (waiting.size > 0) this.#flows.set(flow, waiting);
     this.#cost = freeCostPerTurn;
-    // A `nextTick` scheduled from a microtask runs after all microtasks, so the caller's work is charged to the budget
-    // first.
+    // A `nextTick` scheduled from a microtask runs after all microtasks, so the caller's work up to its first I/O or
+    // timer is charged to the budget first.
     queueMicrotask(() => process.nextTick(() => this.#release()));
   }
 }

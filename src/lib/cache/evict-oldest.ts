@@ -2,8 +2,9 @@
 const forgottenPart = 1 / 16;
 
 /**
- * Evicts the oldest keys of a Map or Set that exceeds `capacity`. It evicts in batches because V8 scans the slots of
- * all deleted keys to find the first live one, which would cost thousands of steps per single eviction.
+ * Evicts the oldest keys of a Map or Set that exceeds `capacity`, and calls `forgets` before deleting each. It evicts
+ * in batches because V8 scans the slots of deleted keys to find the first live one, which can cost thousands of steps
+ * per single eviction.
  */
 export function evictOldest<K>(
   collection: Map<K, unknown> | Set<K>,

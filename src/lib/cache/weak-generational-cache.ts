@@ -4,7 +4,10 @@ interface Kept<V> {
   isYoung: boolean;
 }
 
-/** Like {@link GenerationalCache}, but holds its keys weakly. */
+/**
+ * Like {@link GenerationalCache}, but holds its keys weakly. The value of a collected key stays in memory until its
+ * generation is evicted.
+ */
 export class WeakGenerationalCache<K extends WeakKey, V> {
   readonly #budgetBytes: number;
   readonly #entries = new WeakMap<K, Kept<V>>();

@@ -1,6 +1,6 @@
 /**
- * The type checker. It infers the type of every subexpression and the candidate overloads of each call. Values of type
- * `dyn` pass every check and are resolved at run time.
+ * The CEL type checker. It infers the type of every subexpression and the candidate overloads of each call. A value of
+ * type `dyn` is accepted wherever a type is expected, and is checked at run time.
  */
 import type { Call, Comprehension, Entry, Expression, ListLiteral, Select, StructLiteral } from './ast.ts';
 import { type CelEnvironment, type FunctionTable, functionTable } from './environment.ts';
@@ -52,7 +52,7 @@ export interface Checked {
   readonly typeNames: ReadonlyMap<number, string>;
   /** The selections that denote a variable with a dotted name (`authorizer.requestResource`), by node ID. */
   readonly variableNames: ReadonlyMap<number, string>;
-  /** The names of the declared variables that the expression reads. */
+  /** The names of the declared variables that the expression reads, except the dotted ones in `variableNames`. */
   readonly variables: ReadonlySet<string>;
 }
 
@@ -308,7 +308,7 @@ class Checker {
     return { args: overload.args.map(rename), result: rename(overload.result) };
   }
 
-  /** Validates literal timestamps, durations and patterns at compile time. */
+  /** Validates a string literal that is passed to `timestamp`, `duration` or `matches` at compile time. */
   #checkLiterals(name: string, call: Call, member: boolean): void {
     const read = literalReaders.get(name);
     const argument = name === 'matches' && !member ? call.args[1] : call.args[0];
@@ -343,7 +343,10 @@ class Checker {
     return mapOf(key ?? this.#bindings.fresh(), value ?? this.#bindings.fresh());
   }
 
-  /** Unifies the element types of a literal. Mixed types are an error and are not widened to `dyn`. */
+  /**
+   * Unifies the element, key or value types of a list or map literal. Incompatible types are an error and are not
+   * widened to `dyn`.
+   */
   #join(offset: number, previous: CelType | undefined, current: CelType): CelType {
     if (!previous) return current;
     if (this.#bindings.assignable([previous], [current])) {

@@ -28,7 +28,7 @@ const commonLibraries: readonly Library[] = [
 const tables = new WeakMap<readonly Library[], FunctionTable>();
 const noLibraries: readonly Library[] = [];
 
-/** Returns all overloads by function name. The table is cached per list of libraries. */
+/** Returns all overloads by function name. The table is cached by the identity of the `libraries` array. */
 export function functionTable(libraries: readonly Library[] = noLibraries): FunctionTable {
   const known = tables.get(libraries);
   if (known) return known;

@@ -1,6 +1,6 @@
 /**
- * Compiles an expression to closures. Each step is charged to the cost budget as in Kubernetes. A default limit applies
- * if no budget is given, so every evaluation terminates.
+ * Compiles a checked expression to closures. Variable reads, selections, calls and constructors are charged to the cost
+ * budget, following the Kubernetes cost model, and evaluation stops when the budget is exceeded.
  */
 import { assert } from '../assert.ts';
 import type { Call, Comprehension, Expression, ListLiteral, MapLiteral, Select, StructLiteral } from './ast.ts';
@@ -27,7 +27,10 @@ import {
 /** The state of one evaluation. */
 export interface Run {
   readonly variables: (name: string) => Value;
-  /** The comprehension variables. An accumulator holds an error if a step of `all` or `exists` has failed so far. */
+  /**
+   * The comprehension variables and accumulators. An accumulator holds an error if its last step failed, because a
+   * later step of `all` or `exists` may still absorb it.
+   */
   readonly slots: (Value | CelEvaluationError)[];
   cost: number;
   readonly limit: number;
@@ -292,7 +295,10 @@ function lookUpField(value: Value, field: string): Optional {
   throw new CelEvaluationError('no such overload');
 }
 
-/** If either operand equals `decisive`, that is the result, even if the other operand fails. */
+/**
+ * If either operand equals `decisive`, that is the result, even if the other operand fails. Only a budget error is
+ * never absorbed.
+ */
 function shortCircuit(left: Evaluate, right: Evaluate, decisive: boolean): Evaluate {
   return (run) => {
     const first = attempt(left, run);
@@ -337,7 +343,10 @@ function dispatch({ overloads }: CheckedCall, args: readonly Evaluate[]): Evalua
   };
 }
 
-/** Whether the cost can be charged before the call. A cost that depends on the result is charged afterwards. */
+/**
+ * Whether the cost can be charged before the call, which holds if `actual` declares no parameter for the result.
+ * Otherwise it is charged afterwards.
+ */
 function isCostlyBefore(overload: Overload): boolean {
   return overload.cost!.actual.length < 2;
 }

@@ -33,12 +33,16 @@ export interface EvaluateOptions {
 export interface CompiledExpression {
   readonly source: string;
   readonly resultType: CelType;
-  /** The names of the variables that the expression reads. */
+  /**
+   * The names of the variables that the expression reads, except variables with a dotted name such as
+   * `authorizer.requestResource`.
+   */
   readonly uses: ReadonlySet<string>;
   /** Returns the minimum and maximum cost. `sizes` bounds the sizes of the values in the variables. */
   estimateCost(sizes?: SizeOf): Range;
   /**
-   * Returns the result as a JSON value. A missing variable is an error only if it is read.
+   * Returns the result in JSON form, except that an empty optional is undefined and a very large integer is a bigint. A
+   * missing variable is an error only if it is read.
    *
    * @throws CelEvaluationError, or CelBudgetError once the cost exceeds the budget.
    */
@@ -49,7 +53,11 @@ export interface CompiledExpression {
 
 const noSizes: SizeOf = () => undefined;
 
-/** @throws CelCompileError */
+/**
+ * Parses and type-checks the expression.
+ *
+ * @throws CelCompileError for a syntax or type error
+ */
 export function compile(expression: string, environment: CelEnvironment): CompiledExpression {
   const { checked, issues } = check(parse(expression, environment), environment);
   if (issues.length > 0) throw new CelCompileError(expression, issues);

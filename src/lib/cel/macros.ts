@@ -1,7 +1,4 @@
-/**
- * Expands the CEL macros: `has`, `all`, `exists`, `exists_one`, `map`, `filter`, their two-variable forms, and the
- * macros of optional values.
- */
+/** Expands the CEL macros, such as `has`, `all`, `exists`, `map`, `filter`, `transformMap`, `optMap` and `cel.bind`. */
 import type { Comprehension, Expression } from './ast.ts';
 
 export class MacroError extends Error {
@@ -13,7 +10,7 @@ export class MacroError extends Error {
   }
 }
 
-/** The accumulator of every macro's comprehension. It is not a valid identifier, so source code cannot refer to it. */
+/** The accumulator's name in the looping macros. It is not a valid identifier, so source code cannot refer to it. */
 export const accumulatorName = '@result';
 export const unusedVariable = '#unused';
 
@@ -60,9 +57,9 @@ class Builder {
 }
 
 /**
- * Returns the expansion of a macro call, or undefined if the call is not a macro.
+ * Returns the expansion of a macro call, or undefined if the call is not a macro. `cel.bind` is left to `expandBind`.
  *
- * @throws MacroError
+ * @throws MacroError if an argument has the wrong form
  */
 export function expandMacro(
   nextId: () => number,

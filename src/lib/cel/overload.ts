@@ -1,4 +1,4 @@
-/** An overload of a CEL function: its signature, implementation and cost. */
+/** Types and helpers for declaring the overloads of CEL functions: their signature, implementation and cost. */
 import { type Range, times, unknownRange } from './cost/range.ts';
 import { isDuration, isTimestamp } from './time.ts';
 import { type CelType, parseType, splitTopLevel, typeName } from './types.ts';
@@ -9,7 +9,7 @@ export interface SizedArgument {
   readonly type: CelType;
   readonly size: Range | undefined;
   readonly literal?: Value | undefined;
-  /** For a list, returns the size of one element. */
+  /** For a list, returns the size bounds of one element, or undefined if they are unknown. */
   readonly elementSize: () => Range | undefined;
 }
 
@@ -58,7 +58,10 @@ export function method(name: string, id: string, types: string, apply: Apply, co
   return { ...fn(name, id, types, apply, cost), member: true };
 }
 
-/** Whether `value` is valid for a parameter of `type`. */
+/**
+ * Whether `value` fits a parameter of `type`. The check is shallow: it looks at only the first element of a list, and
+ * at no entries of a map or object.
+ */
 export function accepts(type: CelType, value: Value): boolean {
   switch (type.kind) {
     case 'dyn':

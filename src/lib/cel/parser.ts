@@ -17,7 +17,7 @@ const binary: readonly (readonly string[])[] = [
 const primaryStart =
   "{'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, NUM_UINT, STRING, BYTES, IDENTIFIER}";
 
-/** @throws CelCompileError */
+/** @throws CelCompileError for a syntax error, a misused macro, or source that is too long or too deeply nested */
 export function parse(source: string, { hasBind = false }: Pick<CelEnvironment, 'hasBind'> = {}): Expression {
   if (source.length > maxExpressionLength) {
     const message = `expression code point size exceeds limit: size: ${source.length}, limit ${maxExpressionLength}`;

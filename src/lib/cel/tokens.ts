@@ -19,7 +19,10 @@ const operator = /==|!=|<=|>=|&&|\|\||[()[\]{}.,:?!<>+\-*/%]/y;
 const maxInt = 2n ** 63n;
 const maxUint = 2n ** 64n;
 
-/** Tokenizes all of `source`. Invalid input is added to `issues` and skipped. */
+/**
+ * Tokenizes all of `source`. It adds an issue for invalid input and continues, so the tokens are usable only if
+ * `issues` stays empty.
+ */
 export function tokenize(source: string, issues: CelIssue[]): Token[] {
   const tokens: Token[] = [];
   let offset = 0;

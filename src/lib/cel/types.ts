@@ -313,7 +313,10 @@ const scalarTypes: ReadonlyMap<string, CelType> = new Map<string, CelType>([
   ['duration', durationType],
 ]);
 
-/** Words that cannot be used as variable names. */
+/**
+ * Words that CEL reserves, which cannot be used as variable names. The keywords `true`, `false`, `null` and `in` are
+ * handled by the tokenizer.
+ */
 export const reservedWords: ReadonlySet<string> = new Set(
   'as break const continue else for function if import let loop package namespace return var void while'.split(' '),
 );

@@ -1,6 +1,6 @@
 /**
- * The run-time values of CEL. JSON input is not copied, but converted lazily on access (`fromJson`). Integers are
- * bigint, because CEL's `int` has 64 bits.
+ * The run-time values of CEL. JSON input is not copied, but converted lazily on access (`fromJson`). An `int` is a
+ * bigint because it has 64 bits, and a `uint` is a bigint wrapped in `Uint`.
  */
 import { CelEvaluationError } from './errors.ts';
 import { type Duration, durationFromText, instantFromText, isDuration, isTimestamp, type Timestamp } from './time.ts';
@@ -246,7 +246,7 @@ export type Value =
   | TypeValue
   | OpaqueValue;
 
-/** Returns the identity of a map key. `1`, `1u` and `1.0` are the same key. */
+/** Returns a string that identifies a map key. `1`, `1u` and `1.0` are the same key. */
 function keyOf(key: Value): string {
   if (typeof key === 'string') return `s${key}`;
   if (typeof key === 'boolean') return `b${key}`;
@@ -258,7 +258,7 @@ function keyOf(key: Value): string {
 
 /**
  * Converts a JSON value to a CEL value. An object that is already a CEL value is returned unchanged. `type` determines
- * how numbers and strings are read.
+ * how the value is read, for example whether a string is a timestamp, or an object is a map or a struct.
  */
 export function fromJson(value: unknown, type: CelType = dynType): Value {
   switch (typeof value) {
@@ -312,7 +312,10 @@ function isPlain(value: object): value is Record<string, unknown> {
   return prototype === Object.prototype || prototype === null;
 }
 
-/** The reverse of `fromJson`. Integers become numbers, or stay bigint outside the safe integer range. */
+/**
+ * Converts a CEL value to its JSON form. Integers become numbers, or stay bigint outside the safe integer range. An
+ * empty optional becomes undefined.
+ */
 export function unwrap(value: Value): unknown {
   if (value === null) return null;
   if (typeof value === 'bigint') return safeNumber(value);
@@ -366,7 +369,7 @@ export function nameOfType(value: Value): string {
 
 /**
  * Returns the size used in cost calculations: the number of characters, bytes, elements or map entries. An opaque value
- * defines its own size, an optional has the size of its content, and other values count as 1.
+ * defines its own size, and an optional has the size of its content. Other values, including structs, count as 1.
  */
 export function sizeOf(value: Value): number {
   if (typeof value === 'string') return codePoints(value);
@@ -419,7 +422,7 @@ function equalLists(a: ListValue, b: ListValue): boolean {
     }
     return true;
   }
-  // Lists with set or map semantics are compared regardless of order.
+  // If the left list has set or map semantics, the lists are compared regardless of order.
   const identity = a.identity;
   if (identity === 'set') return [...a].every((item) => [...b].some((other) => equal(item, other)));
   const byKey = new Map(Array.from(b, (item) => [itemKey(item, identity.keys), item]));

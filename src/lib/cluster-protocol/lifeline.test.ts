@@ -13,8 +13,8 @@ const thread = `
   setInterval(() => {}, 1000);
   parentPort.postMessage('tied');`;
 /**
- * A process with a lifeline and enough memory that the kernel takes a while to free it. It listens on the two given
- * ports and prints them.
+ * The source of a child process with a lifeline, and enough memory that the kernel takes a while to free it. It listens
+ * on the two given ports and prints them.
  */
 const program = `
   const memory = Array.from({ length: 300 }, () => Buffer.alloc(1 << 20, 1));

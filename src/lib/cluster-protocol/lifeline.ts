@@ -38,7 +38,9 @@ export const lifelineHeader = 'trimast-lifeline';
 /** The end of the lifeline that is passed to {@link tieLifeline}. */
 export interface LifelineEnd {
   readonly port: number;
-  /** A file descriptor in this process. */
+  /**
+   * This process's descriptor for writing to the holder's input. The holder exits when the last copy of it is closed.
+   */
   readonly descriptor: number;
 }
 
@@ -106,7 +108,7 @@ export class LifelineWatch {
     this.#connect(false);
   }
 
-  /** Whether the watch is connected or still connecting. */
+  /** Whether the watch is connected, connecting or waiting to reconnect. */
   get watching(): boolean {
     return this.#socket !== undefined || this.#timer !== undefined;
   }

@@ -162,7 +162,10 @@ function short(value: unknown): string {
   return text.length > 60 ? `${text.slice(0, 57)}...` : text;
 }
 
-/** Whether the names differ only in case, separators, or one wrong, missing or extra letter. */
+/**
+ * Whether the names differ only in case and separators, or, if `one` has at least four letters or digits, also by one
+ * wrong, missing or extra character.
+ */
 function isLike(one: string, other: string): boolean {
   const [a, b] = [one, other].map((name) => name.toLowerCase().replace(/[^a-z\d]/g, '')) as [string, string];
   if (a === b) return true;

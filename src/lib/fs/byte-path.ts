@@ -1,4 +1,7 @@
-/** File names on Linux are bytes. A name that is not UTF-8 does not survive conversion to a string. */
+/**
+ * A path as a string or as raw bytes. File names on Linux are bytes, and a name that is not UTF-8 does not survive
+ * conversion to a string.
+ */
 
 export type BytePath = string | Buffer;
 

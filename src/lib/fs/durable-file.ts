@@ -1,7 +1,7 @@
 /**
- * Use these functions for every file that must survive a power cut. When a function returns, the content and the
- * directory entry are on disk. A reader sees either the whole old content or the whole new content, also after a power
- * cut.
+ * File operations whose result must survive a power cut. When `replaceFile` or `replaceFileSync` returns, the content
+ * is on disk, and so is the directory entry if the directory can be synced. A reader sees either the whole old content
+ * or the whole new content, also after a power cut.
  */
 import { randomBytes } from 'node:crypto';
 import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';

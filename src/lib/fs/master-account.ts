@@ -10,7 +10,7 @@ export interface Account {
   readonly gid: number;
 }
 
-/** Returns undefined if the account does not exist on this host. */
+/** Returns undefined if `id` does not find the account on this host, or if its uid is 0. */
 export function findMasterAccount(): Account | undefined {
   const id = (option: string) =>
     Number.parseInt(spawnSync('id', [option, masterAccountName], { encoding: 'utf8' }).stdout, 10);

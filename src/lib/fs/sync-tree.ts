@@ -6,8 +6,8 @@ import { promisify } from 'node:util';
 import { syncPath } from './durable-file.ts';
 
 /**
- * With more files than this, syncing the whole file system is faster, although that also waits for other programs'
- * writes.
+ * With more files and directories than this, syncing the whole file system is usually faster, although that also waits
+ * for other programs' writes.
  */
 const maxSingleSyncs = 100;
 

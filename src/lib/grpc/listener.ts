@@ -1,6 +1,7 @@
 /**
- * A TLS listener in front of a grpc-js server. When it refuses a client's certificate, both sides learn the reason
- * (admit-client.ts); grpc-js would close the connection silently. New connections use reloaded certificates.
+ * A TLS listener in front of a grpc-js server. When it refuses a client's certificate, it logs the reason and tells it
+ * to clients that negotiate `notesProtocol` (admit-client.ts); grpc-js would close the connection silently. New
+ * connections use reloaded certificates.
  */
 
 import type { Server } from 'node:http';
@@ -40,7 +41,7 @@ export interface GrpcListener {
   readonly port: number;
   /** Takes over a connection that was accepted at another address. */
   accept(socket: Socket): void;
-  /** Stops accepting connections. Open ones belong to the gRPC server, which closes them. */
+  /** Stops accepting connections. Open ones are left for the gRPC or HTTP server to close. */
   close(): void;
 }
 

@@ -64,7 +64,8 @@ const addressPrefix = 'address--';
 
 /**
  * grpc-js sends the address's host as the TLS server name, but RFC 6066, section 3 forbids IP addresses there, and
- * Node.js 26 rejects them. An IP address is therefore encoded as a name that {@link clientCredentials} decodes.
+ * Node.js 26 rejects them. An IP address is therefore encoded as a name, which {@link dialledHost} decodes for the
+ * certificate check.
  */
 function withServerName(address: string, options: grpc.ClientOptions): grpc.ClientOptions {
   const host = address.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
@@ -157,7 +158,7 @@ export class GrpcClient<S extends DescService> {
   /**
    * Resolves when the channel is connected.
    *
-   * @throws Error on timeout, which explains the certificate problem if there is one
+   * @throws Error on timeout. If a diagnostic connection finds a certificate problem, the message explains it.
    */
   ready(timeoutMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -185,7 +186,8 @@ export class GrpcClient<S extends DescService> {
 }
 
 /**
- * Recognizes gRPC's error for a connection that was established and then dropped, as opposed to an unreachable server.
+ * Whether gRPC could not establish a connection although it reports no network error such as ECONNREFUSED. The likely
+ * cause is then the TLS handshake.
  */
 function isHandshakeFailure({ code, details }: grpc.ServiceError): boolean {
   if (code !== grpc.status.UNAVAILABLE) return false;

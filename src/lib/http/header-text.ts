@@ -14,8 +14,8 @@ export function writeHeaderText(text: string): string {
 }
 
 /**
- * Returns each header's values separately. The `headers` object of Node.js joins them with commas, which is ambiguous
- * if a value contains a comma.
+ * Returns each header's values separately, keyed by lower-case name. The `headers` object of Node.js joins the values
+ * of most headers with commas, which is ambiguous if a value contains a comma.
  */
 export function headerValues(rawHeaders: readonly string[]): ReadonlyMap<string, readonly string[]> {
   const found = new Map<string, string[]>();

@@ -42,7 +42,10 @@ export interface CallTransport {
   readonly peer: PeerIdentity;
   readonly limits: LeanLimits;
   reply(call: Call, message: Message): void;
-  /** Sends or queues a message. Returns false if the queue has reached its high-water mark. */
+  /**
+   * Sends or queues a message. Returns false if the queue has reached its high-water mark, or if the message is too
+   * large, which fails the call.
+   */
   send(call: Call, message: Message): boolean;
   /** Returns false if queued responses use too much memory; the connection then calls {@link Call.start} later. */
   mayStart(call: Call): boolean;
@@ -96,12 +99,15 @@ export class Call extends ServerStream {
     return this.#transport.peer;
   }
 
-  /** Returns the value of a request header. */
+  /** Returns the first value of a request header. */
   header(name: string): string | undefined {
     return this.head.headers.find((header) => header[0] === name)?.[1];
   }
 
-  /** Aborts when {@link onCancel} is called. */
+  /**
+   * Aborts when the call is cancelled, times out or loses its connection. It also aborts if this getter is read after
+   * the call has ended in any way.
+   */
   get signal(): AbortSignal {
     this.#abort ??= new AbortController();
     if (this.ended && !this.#abort.signal.aborted) this.#abort.abort();
@@ -127,7 +133,7 @@ export class Call extends ServerStream {
   }
 
   /**
-   * Sends one response of a stream. Returns false if the call has ended, or if the sender should wait for
+   * Sends one response of a stream. Returns false if the call has ended or is ending, or if the sender should wait for
    * {@link onDrain}.
    */
   send(message: Message): boolean {

@@ -43,8 +43,8 @@ export interface ClientStreamOptions {
   /** Called when {@link ClientStream.writable} becomes true again. */
   readonly onDrain: () => void;
   /**
-   * Called once, unless {@link ClientStream.close} was called first. The error has the server's status, or UNAVAILABLE
-   * if the connection broke.
+   * Called once, unless {@link ClientStream.close} was called first. The error has the server's status, INTERNAL if a
+   * response is compressed or too long, or UNAVAILABLE if the call ended without a status.
    */
   readonly onEnd: (error: GrpcError) => void;
 }

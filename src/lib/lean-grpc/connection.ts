@@ -1,10 +1,9 @@
 /**
- * The server side of one HTTP/2 connection (RFC 9113), limited to what gRPC needs: bytes in, calls and bytes out. It
- * uses no socket, and no timers except the calls' deadlines.
- *
- * All output of one event loop turn is sent in a single write. The connection buffers it and calls `wantsFlush` once,
- * and the owner calls {@link flush} at the end of the turn. If no call remains open, the connection flushes earlier, in
- * a microtask.
+ * The server side of one HTTP/2 connection (RFC 9113), limited to what gRPC and simple HTTP requests need: bytes in,
+ * calls and bytes out. It uses no socket, and no timers except the calls' deadlines.
+ *  The output of one event loop turn is usually sent in a single write. The connection buffers it and calls
+ *  `wantsFlush` once, and the owner calls {@link flush} at the end of the turn. The connection flushes earlier in some
+ *  cases, such as when the buffer grows large or no call remains open.
  */
 import { Call, type CallTransport, type Method, type PeerIdentity, type RequestHead } from './call.ts';
 import { frameViolation, priorityBytes, settingBytes, settingViolation } from './frame-rules.ts';
@@ -72,7 +71,10 @@ export class ServerConnection implements CallTransport, HttpTransport {
   readonly #ids = new StreamIds();
   readonly #responseHeaders = new ResponseHeaders();
   readonly #streams = new Map<number, ServerStream>();
-  /** Streams with queued data that wait for the socket or the connection window, but not for their own window. */
+  /**
+   * Streams with queued data that take turns to send. A stream whose own window is used up leaves the set until that
+   * window grows.
+   */
   readonly #ready = new Set<ServerStream>();
   /** The memory used by queued responses, and the calls that are deferred until that memory use drops. */
   #heldBytes = 0;
@@ -173,7 +175,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     this.#pumpAll();
   }
 
-  /** Cancels all streams after the connection was lost. */
+  /** Marks the connection as closed and cancels all its streams. */
   lost(): void {
     this.#closed = true;
     for (const stream of this.#streams.values()) stream.close(true);
@@ -248,7 +250,7 @@ export class ServerConnection implements CallTransport, HttpTransport {
     return call.queuedBytes < streamHighWaterBytes;
   }
 
-  /** Whether `bytes` can be sent immediately in a single frame. */
+  /** Whether `bytes` fit into a single frame and both flow-control windows, and the socket has no backpressure. */
   #fits(stream: ServerStream, bytes: number): boolean {
     return bytes <= maxFrameBytes && bytes <= stream.window && bytes <= this.#window && !this.#networkFull;
   }

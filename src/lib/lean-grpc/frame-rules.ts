@@ -1,4 +1,7 @@
-/** The connection errors of RFC 9113, section 6, that a server can detect from a single frame. */
+/**
+ * Detects connection errors (RFC 9113, section 6) in a frame's type, stream ID and length, and in the values of
+ * SETTINGS.
+ */
 import { errorCode, flag, frameType, maxFrameBytes, maxWindowBytes, setting } from './frames.ts';
 
 export type Violation = readonly [code: number, reason: string];

@@ -1,5 +1,5 @@
 /**
- * HTTP/2 frames (RFC 9113), outgoing ones collected in one buffer per turn of the event loop.
+ * HTTP/2 frame constants (RFC 9113), and a writer that collects outgoing frames in one buffer.
  *
  *   frame = length (3 bytes) type flags stream (4 bytes) payload
  */

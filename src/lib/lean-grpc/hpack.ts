@@ -173,7 +173,10 @@ const plainContentType = Buffer.concat([Buffer.from([0x0f, 31 - 15, contentType.
 const httpOk = Buffer.from([0x88]);
 const emptyTable = Buffer.from([0x20]);
 
-/** Encodes the response headers of one connection. With the dynamic table, a repeated block takes at most two bytes. */
+/**
+ * Encodes the response headers of one connection. With the dynamic table, the headers and the trailers of a successful
+ * call take at most two bytes each after their first use.
+ */
 export class ResponseHeaders {
   #table = true;
   #resize = false;
@@ -215,7 +218,7 @@ export class ResponseHeaders {
   }
 
   /**
-   * Returns the trailers of a failed call. `accepted` lists the supported message encodings, for a client that used an
+   * Returns the trailers of a failed call. `accepted` lists the supported message encodings, in case the client used an
    * unsupported one.
    */
   trailersError(status: number, message: string, accepted?: string): Buffer {

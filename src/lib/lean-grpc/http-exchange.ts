@@ -24,7 +24,7 @@ export interface HttpExchange {
   write(bytes: Uint8Array): boolean;
   end(): void;
   onDrain: (() => void) | undefined;
-  /** Called if the client disconnects before the response is complete. */
+  /** Called if the client disconnects or the HTTP/2 stream is reset before the response is complete. */
   onCancel: (() => void) | undefined;
   readonly ended: boolean;
 }

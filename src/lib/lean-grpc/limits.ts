@@ -6,17 +6,17 @@ export const maxMessageBytes = 2 * 1024 * 1024;
 export const maxConnections = 10_000;
 /** The maximum number of open calls per connection. Further ones get REFUSED_STREAM, which clients retry. */
 export const maxStreamsPerConnection = 10_000;
-/** The maximum total size of incomplete request messages across all connections. */
+/** The maximum total size of incomplete request messages and plain HTTP/2 request bodies, across all connections. */
 export const maxPartialBytes = 256 * 1024 * 1024;
 /** The maximum size of a call's decoded headers. */
 export const maxHeaderBytes = 16 * 1024;
-/** The number of header blocks cached per connection. */
+/** The maximum number of decoded header blocks cached per connection. */
 export const maxCachedHeaderBlocks = 64;
 /** With this many unsent bytes on a stream, its handler should wait for `Call.onDrain`. */
 export const streamHighWaterBytes = 256 * 1024;
 /**
- * When a connection's unsent responses use this much memory, new calls are deferred. Large responses are generated as
- * they are sent.
+ * When a connection's unsent responses use more memory than this, new unary and server-streaming calls are deferred. A
+ * lazily generated response counts only the memory that it retains.
  */
 export const maxConnectionOutputBytes = 64 * 1024 * 1024;
 /** The maximum response size, the same as in etcd and its clients. */
@@ -74,5 +74,5 @@ export const defaultLimits: LeanLimits = {
 
 /** How long a non-urgent frame may wait to be sent together with other output. */
 export const laterMs = 3;
-/** How long running calls may continue after `stop`. */
+/** How long running calls may continue after `stop`, in milliseconds. */
 export const drainMs = 1_000;

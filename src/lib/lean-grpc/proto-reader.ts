@@ -14,7 +14,10 @@ export class ProtoReader {
     this.#end = bytes.length;
   }
 
-  /** Advances to the next field. The previous one must have been read or skipped. */
+  /**
+   * Advances to the next field, or returns false at the end of the message. The previous field must have been read or
+   * skipped.
+   */
   next(): boolean {
     if (this.#position === this.#end) return false;
     const tag = this.uint32();

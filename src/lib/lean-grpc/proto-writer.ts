@@ -119,8 +119,8 @@ export class ProtoWriter {
   }
 
   /**
-   * Writes the length and bytes of a short ASCII string, which is faster than two native calls. For other strings it
-   * writes nothing and returns false.
+   * Writes the length and bytes of an ASCII string shorter than `shortLength`, which is faster than two native calls.
+   * For a non-ASCII string, it leaves the message unchanged and returns false.
    */
   #writeAscii(value: string): boolean {
     const { length } = value;

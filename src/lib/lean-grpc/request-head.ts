@@ -35,7 +35,7 @@ function validAs(headers: readonly Header[]): HeaderBlock['validAs'] {
   for (const [position, [name, value]] of headers.entries()) {
     if (/[\0\r\n]/.test(value)) return undefined;
     if (pseudoHeaders.has(name)) {
-      // Each pseudo-header must appear once, before all other fields.
+      // A pseudo-header may appear at most once, and only before all other fields. Only `:authority` may be empty.
       if (position !== pseudo.length || pseudo.includes(name) || (value === '' && name !== ':authority'))
         return undefined;
       pseudo.push(name);

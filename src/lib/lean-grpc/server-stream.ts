@@ -32,7 +32,7 @@ export abstract class ServerStream {
   headSent = false;
   /** The status to send once the queue is empty. */
   ending: Ending | undefined;
-  /** The bytes of the request's `content-length` that have not arrived yet. */
+  /** The bytes of the request's `content-length` that have not arrived yet; undefined without that header. */
   expectedBytes: number | undefined;
   remoteEnded = false;
   ended = false;
@@ -64,8 +64,11 @@ export abstract class ServerStream {
   /** Receives request data. `windowBytes` is its size for flow control, including padding. */
   abstract receive(bytes: Buffer, windowBytes: number): void;
   abstract halfClosed(): void;
-  /** Called when the send queue becomes empty. */
+  /** Called when the send queue becomes empty, unless the stream is ending. */
   abstract drained(): void;
-  /** Called once by the connection, when this stream has no more frames in either direction. */
+  /**
+   * Called once by the connection, when the response is complete, the stream is reset or the connection ends.
+   * `cancelled` is false only in the first case.
+   */
   abstract close(cancelled: boolean): void;
 }

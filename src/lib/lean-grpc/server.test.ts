@@ -482,7 +482,7 @@ async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise((resolve) => setTimeout(resolve, 5));
 }
 
-/** Waits long enough for data in flight to arrive. */
+/** Waits about 200 ms, so that data in flight can arrive. */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 50; turn++) await new Promise((resolve) => setTimeout(resolve, 4));
 }

@@ -1,6 +1,6 @@
 /**
  * A gRPC server over HTTP/2 with mutual TLS (optional in tests), for services where the cost per call matters. It uses
- * one object per call, no Node.js streams except the socket, and one write per connection and event loop turn.
+ * no Node.js stream per call, and usually only one write per connection and event loop turn.
  */
 
 import { readFileSync } from 'node:fs';
@@ -44,9 +44,15 @@ export interface LeanServerOptions {
   readonly refuse?: (peer: PeerIdentity) => string | undefined;
   /** Logs certificate rejections by either side. By default they are not logged. */
   readonly refusals?: RefusalLog | undefined;
-  /** Handles plain HTTP requests, and enables HTTP/1.1. If absent, such requests get status 415. */
+  /**
+   * Handles plain HTTP requests, and enables HTTP/1.1. If absent, plain requests over HTTP/2 get status 415, and
+   * HTTP/1.1 is not served.
+   */
   readonly http?: HttpHandler | undefined;
-  /** Called when a handler throws anything other than a GrpcError. */
+  /**
+   * Called when a handler throws anything other than a GrpcError, or when generating a lazy response fails. In the
+   * second case, `path` names the stream instead of the method.
+   */
   readonly onFailure: (path: string, error: unknown) => void;
 }
 
@@ -182,7 +188,7 @@ export class LeanServer {
 
   /**
    * Handles a completed TLS handshake. A client whose certificate is rejected gets the reason in response to every
-   * call, and is then disconnected.
+   * call, and is then disconnected. A `notesProtocol` connection carries no calls, and is left to `admitClient`.
    */
   #secured(socket: TLSSocket): void {
     const problem = admitClient(socket, this.#ca!, this.#refusals);
@@ -202,7 +208,7 @@ export class LeanServer {
     else this.#sniff(socket, identity, refusal);
   }
 
-  /** Detects the HTTP version from the first bytes, unless ALPN selected HTTP/2. */
+  /** Detects the HTTP version from the first bytes. Without an `http` handler, it assumes HTTP/2. */
   #sniff(socket: Socket, identity: PeerIdentity, refusal: string | undefined): void {
     const { http } = this.#options;
     if (!http) {

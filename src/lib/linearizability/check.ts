@@ -54,7 +54,10 @@ export interface Operation {
 
 export interface Verdict {
   readonly result: 'ok' | 'violation' | 'undecided';
-  /** For a violation: its keys, the longest valid order found, and the operations that could not follow it. */
+  /**
+   * For a violation: its keys, the longest valid order found, and the operations that could not follow it. An
+   * `undecided` verdict has only `keys`.
+   */
   readonly keys?: readonly string[] | undefined;
   readonly order?: readonly Operation[] | undefined;
   readonly stuck?: readonly Operation[] | undefined;
@@ -212,8 +215,8 @@ class Search {
   }
 
   /**
-   * Prunes single-key searches. An operation with unknown outcome is tried only directly before one that depends on it;
-   * any other operation either overwrites it or can be ordered first. Puts whose value was never observed are
+   * Prunes single-key searches. An operation with unknown outcome is tried only directly before one that may depend on
+   * it; any other operation either overwrites it or can be ordered first. Puts whose value was never observed are
    * interchangeable, so only the first is tried.
    */
   #isOfUse(at: number, state: State, { state: before, chainFrom, candidates }: Frame): boolean {
@@ -276,7 +279,10 @@ class Search {
     return JSON.stringify([this.#low, above, this.#unknownDone, state, chainFrom]);
   }
 
-  /** Returns the state after the operation, or undefined if its recorded output is impossible in this state. */
+  /**
+   * Returns the state after the operation, or undefined if its recorded output is impossible in this state. The output
+   * is checked only if the outcome is `known`.
+   */
   #apply(state: State, { input, output }: Operation, known: boolean): State | undefined {
     let steps: readonly Step[];
     if (input.type === 'transaction') {

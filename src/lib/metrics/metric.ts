@@ -1,10 +1,10 @@
 /**
- * Prometheus counters, gauges and histograms. Each set of label values has a child object, which callers on a hot path
- * should keep to avoid the lookup. Label sets beyond {@link maxChildren} share one child with the label values `other`,
- * which bounds memory.
+ * Prometheus counters, gauges and histograms. Except in {@link Sampled} metrics, each set of label values has a child
+ * object, which callers on a hot path should keep to avoid the lookup. Label sets beyond {@link maxChildren} share one
+ * child with the label values `other`, which bounds memory.
  */
 
-/** The maximum number of label sets per metric. */
+/** The maximum number of label sets per metric, not counting the shared `other` set. Sampled metrics have no limit. */
 export const maxChildren = 5_000;
 const overflowValue = 'other';
 

@@ -1,4 +1,4 @@
-/** All metrics of a process, and their text form (Prometheus exposition format 0.0.4). */
+/** A collection of metrics, which it renders in the Prometheus text format (0.0.4) or protobuf format. */
 import { Counter, type Described, Gauge, Histogram, type HistogramDescribed, type Metric, Sampled } from './metric.ts';
 import { encodeFamilies } from './protobuf-format.ts';
 
@@ -58,5 +58,5 @@ export class MetricsRegistry {
   }
 }
 
-/** The registry of this process. */
+/** The default registry of this process. */
 export const metrics = new MetricsRegistry();

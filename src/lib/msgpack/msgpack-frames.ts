@@ -21,7 +21,7 @@ export class MsgpackFrames {
     this.#maxBytes = maxBytes;
   }
 
-  /** The buffered bytes of an incomplete value. */
+  /** The number of buffered bytes, which belong to an incomplete value once `push` has been fully iterated. */
   get waitingBytes(): number {
     return this.#length;
   }

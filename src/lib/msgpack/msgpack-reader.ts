@@ -10,7 +10,7 @@ export interface MsgpackMap {
   readonly [name: string]: MsgpackValue;
 }
 
-/** Integers beyond 2^53 are bigints. */
+/** Integers outside JavaScript's safe range are bigints. */
 export type MsgpackValue =
   | string
   | number

@@ -48,7 +48,7 @@ export class MsgpackWriter {
     this.raw(value);
   }
 
-  /** Writes safe integers as integers, and other numbers as doubles. */
+  /** Writes safe integers as integers, and other numbers, including -0, as doubles. */
   number(value: number): void {
     this.#reserve(9);
     if (!Number.isSafeInteger(value) || Object.is(value, -0)) {

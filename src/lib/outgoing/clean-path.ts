@@ -1,6 +1,6 @@
 /**
  * Cleans a URL path like Go's `path.Clean`, as Kubernetes does for webhooks: removes repeated and trailing slashes, and
- * resolves dot segments. Pure.
+ * resolves dot segments. The result always starts with a slash. Pure.
  */
 export function cleanPath(path: string): string {
   const parts: string[] = [];

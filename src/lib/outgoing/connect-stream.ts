@@ -22,7 +22,10 @@ export interface StreamOptions extends Reach {
   readonly connectTimeoutMs?: number | undefined;
 }
 
-/** @throws Error with a system error code such as ECONNREFUSED, or the signal's abort reason */
+/**
+ * @throws Error if the connection or the TLS handshake fails or times out, or `route` refuses the destination; or the
+ * signal's abort reason
+ */
 export async function connectStream(options: StreamOptions, signal: AbortSignal): Promise<Duplex> {
   const { host, port, tls, serverName = host, protocols = [], connectTimeoutMs = defaultConnectTimeoutMs } = options;
   const late = new AbortController();

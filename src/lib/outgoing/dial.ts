@@ -85,7 +85,10 @@ export async function secure(socket: Duplex, options: ConnectionOptions, signal:
   }
 }
 
-/** Returns the `Proxy-Authorization` header for the credentials in a proxy URL. */
+/**
+ * Returns the `Proxy-Authorization` header for the credentials in a proxy URL, or no headers if the URL has no user
+ * name.
+ */
 export function proxyAuthorization({ username, password }: URL): Record<string, string> {
   if (username === '') return {};
   const pair = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;

@@ -19,7 +19,10 @@ const files = [
 const folders = ['/etc/ssl/certs', '/etc/pki/tls/certs'];
 const certificate = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
-/** Returns the distinct certificates as PEM. `SSL_CERT_FILE` and `SSL_CERT_DIR` override the locations. */
+/**
+ * Returns the distinct certificates as PEM. `SSL_CERT_FILE` and `SSL_CERT_DIR` override the system locations; the
+ * default CAs of Node.js are always included.
+ */
 export function machineRoots(env: NodeJS.ProcessEnv = process.env): string[] {
   const found = new Set(getCACertificates('default').map((one) => one.trim()));
   const add = (text: string | undefined) => {

@@ -22,7 +22,7 @@ const keepAliveMs = 30_000;
 const pieceBytes = 64 * 1024;
 
 export interface OutgoingOptions extends Trust, Reach {
-  /** Replaces the dialer, for example to reach a service inside the cluster. */
+  /** Replaces the dialer, for example to reach a service inside the cluster. The proxy variables are then ignored. */
   readonly connect?: ((signal: AbortSignal) => Promise<Duplex>) | undefined;
   /** The maximum number of concurrent connections per host; further requests wait. Default: 32. */
   readonly maxSockets?: number | undefined;
@@ -60,7 +60,8 @@ export class OutgoingClient {
   /**
    * Returns the response, whatever its status.
    *
-   * @throws Error with a system error code such as ECONNREFUSED, or the signal's abort reason
+   * @throws Error if no response arrives, for example because the connection or the TLS handshake fails or the
+   * destination is not allowed
    */
   async send(outgoing: OutgoingRequest): Promise<IncomingMessage> {
     const { url } = outgoing;

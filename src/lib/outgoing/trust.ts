@@ -14,13 +14,16 @@ export interface ClientIdentity {
 export interface Trust {
   /** The only trusted certificates, as PEM. If absent, the machine's CAs are trusted. */
   readonly ca?: string | Buffer | undefined;
-  /** Certificates trusted in addition to the machine's CAs, as PEM. */
+  /** Certificates trusted in addition to the machine's CAs, as PEM. Ignored if `ca` is set. */
   readonly extraCa?: string | Buffer | undefined;
   /** The client certificate and key. */
   readonly identity?: ClientIdentity | undefined;
 }
 
-/** Parsing hundreds of certificates is slow, so the roots and the contexts are cached. */
+/**
+ * Parsing hundreds of certificates is slow, so the machine's CAs are cached, and so are the contexts that trust only
+ * them.
+ */
 let roots: string[] | undefined;
 let ofMachine: SecureContext | undefined;
 const ofIdentities = new WeakMap<Buffer, SecureContext>();

@@ -44,8 +44,8 @@ function installedVersion(): string {
 }
 
 /**
- * Restarts as fast as possible: replaces the process image with `execve`, keeping the process ID and arguments. Without
- * `execve`, exits with `restartExitCode`.
+ * Restarts as fast as possible: replaces the process image with `execve`, keeping the process ID and the program's
+ * arguments. An outdated bundle is replaced by `memberSource`. Without `execve`, exits with `restartExitCode`.
  */
 export function beginAnew(): never {
   flushLog();

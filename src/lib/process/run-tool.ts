@@ -7,7 +7,8 @@ const maxOutputBytes = 64 * 1024 * 1024;
 /**
  * Returns the tool's standard output.
  *
- * @throws Error with the tool's standard error; see {@link isMissingTool}
+ * @throws Error if the tool fails, exceeds a limit or is missing ({@link isMissingTool}). The message includes its
+ * standard error, if any.
  */
 export function runTool(program: string, args: readonly string[], input = ''): Promise<string> {
   return new Promise((resolve, reject) => {

@@ -1,6 +1,7 @@
 /**
- * Collects garbage while the process is idle, if Node.js was started with `--expose-gc`. V8 starts a major collection
- * only after the heap has grown by some fraction, so a process that becomes idle keeps its garbage for hours.
+ * Collects garbage while the process is idle, if Node.js was started with `--expose-gc`. V8 usually starts a major
+ * collection only after the heap has grown by some fraction, so a process that becomes idle can keep its garbage for
+ * hours.
  */
 
 /** The process counts as idle if it used at most this fraction of a core since the last call. */

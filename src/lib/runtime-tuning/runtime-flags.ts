@@ -1,16 +1,16 @@
 /**
- * Defines all Node.js flags and allocator settings for long-running processes. Flags are only ever set on the command
- * line. `trimast up` and the supervisor pass them directly. The launcher, which systemd runs, only names a profile, and
- * the process then re-executes itself with that profile's flags. A process that was restarted into a new version does
- * the same.
+ * Defines the Node.js flags and allocator settings that tune long-running processes. These flags are set on the command
+ * line, never at run time. `trimast up` and the supervisor pass them directly. The launcher, which systemd runs, only
+ * names a profile, and the process then re-executes itself with that profile's flags. A process that was restarted into
+ * a new version does the same.
  */
 
 /** `hollow` is an agent that simulates many nodes. */
 export type RuntimeProfile = 'master' | 'agent' | 'hollow' | 'lb';
 
 /**
- * The environment variable that names the profile. Any other value, such as `none`, leaves the process as it was
- * started.
+ * The environment variable that names the profile. A value that is not a profile, such as `none`, leaves the process as
+ * it was started.
  */
 const profileVariable = 'TRIMAST_RUNTIME_PROFILE';
 
@@ -72,8 +72,8 @@ export function runtimeEnvironment(profile: RuntimeProfile): Record<string, stri
 }
 
 /**
- * Returns this process's Node.js options without the flags of its profile, because the next version chooses its own
- * flags.
+ * Returns this process's Node.js options. If it has a profile, the flags managed here are left out, because the next
+ * version chooses its own.
  */
 export function optionsForRestart(): string[] {
   return isProfile(process.env[profileVariable]) ? otherOptions() : process.execArgv;

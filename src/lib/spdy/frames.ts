@@ -145,7 +145,7 @@ export class FrameReader {
       case controlTypes.windowUpdate:
         return { type: 'window-update', streamId: uint31(0), deltaBytes: uint31(4) };
       default:
-        // Section 2.2.1: unknown control frames are ignored.
+        // Skips control frames of other types, as section 2.2.1 requires for unknown ones.
         return 'skip';
     }
   }

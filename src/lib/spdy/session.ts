@@ -25,8 +25,9 @@ export interface SpdySessionOptions {
   /** Clients open odd stream ids, servers even ones. */
   readonly role: 'client' | 'server';
   /**
-   * Called for each stream that the peer opens. The stream is accepted (SYN_REPLY) after this returns, unless it was
-   * destroyed. The owner must handle its `error` event. If absent, the peer's streams are refused.
+   * Called for each stream that the peer opens, up to `maxStreamsPerSession` open streams. The stream is accepted
+   * (SYN_REPLY) after this returns, unless it was destroyed. The owner must handle its `error` event. If absent, the
+   * peer's streams are refused.
    */
   readonly onStream?: ((stream: SpdyStream) => void) | undefined;
 }

@@ -1,6 +1,7 @@
 /**
  * One SPDY stream as a Node.js duplex. `end()` sends FIN and leaves the other direction open; `destroy()` before both
- * directions have ended sends RST_STREAM. A reset by the peer is the stream's `error`.
+ * directions have ended sends RST_STREAM. A reset by the peer is the stream's `error`, unless this side has already
+ * sent FIN.
  */
 import { Duplex } from 'node:stream';
 import { resetStatus } from './frames.ts';
@@ -11,7 +12,10 @@ const maxDataFrameBytes = 32 * 1024;
 /** The operations that a stream needs from its session. */
 export interface StreamPort {
   peerKeepsWindows(): boolean;
-  /** `done` is called when the connection can accept more data. */
+  /**
+   * `done` is called when the connection can accept more data or has closed. It gets an error if the connection was
+   * already closed.
+   */
   sendData(data: Buffer, fin: boolean, done: (error?: Error) => void): void;
   sendReset(status: number): void;
   sendCredit(bytes: number): void;

@@ -9,8 +9,8 @@ const count = last - first + 1;
 let turn = process.pid * 64;
 
 /**
- * Returns a free port for a server that starts later or restarts. The kernel never assigns it as an ephemeral port, and
- * consecutive calls return different ports.
+ * Returns a free port for a server that starts later or restarts. With its default settings, the kernel never assigns
+ * it as an ephemeral port. Consecutive calls return different ports.
  */
 export async function freePort(host: string = ownHost): Promise<number> {
   for (let tries = 0; tries < count; tries++) {

@@ -1,11 +1,14 @@
-/** The server side of the TLS handshake: admits or refuses a client, and logs each refusal with its reason. */
+/** The server side of the TLS handshake: admits or refuses a client, and logs refusals with their reasons. */
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { explainCertificate, withoutTime } from './certificate-problem.ts';
 import { exchangeNotes, notesProtocol } from './handshake-notes.ts';
 import { parseCertificates } from './pem.ts';
 
-/** The same message for the same address is logged at most once per interval. */
+/**
+ * The same message for the same address is not logged again within this interval, unless more than `maxRemembered`
+ * distinct messages clear the record.
+ */
 const repeatMs = 60_000;
 const maxRemembered = 200;
 

@@ -53,13 +53,16 @@ export function withoutTime(problem: string): string {
   return problem.replace(/here it is [\d:.TZ-]+/g, '');
 }
 
-/** Extracts the CN from a subject in the Node.js format, which has one attribute per line. */
+/**
+ * Extracts the CN from a subject in the Node.js format, which has one attribute per line. Without a CN, returns the
+ * whole subject on one line.
+ */
 export function commonName(subject: string): string {
   const found = subject.split('\n').find((line) => line.startsWith('CN='));
   return found ? found.slice('CN='.length) : subject.replaceAll('\n', ', ');
 }
 
-/** Returns the certificate's IP addresses and DNS names, comma-separated. */
+/** Returns the certificate's subject alternative names, comma-separated and IP addresses first, or "no name at all". */
 export function namesOf({ subjectAltName = '' }: X509Certificate): string {
   const names = subjectAltName
     .split(', ')

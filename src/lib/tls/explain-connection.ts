@@ -26,14 +26,20 @@ export class CertificateRefusal extends Error {
   override readonly name = 'CertificateRefusal';
 }
 
-/** For a certificate error, reconnects and returns an error that explains it. Other errors are returned unchanged. */
+/**
+ * For a certificate error, reconnects and returns an error that explains it. Other errors, and those for which it finds
+ * no explanation, are returned unchanged.
+ */
 export async function explained(error: Error, options: ExplainOptions): Promise<Error> {
   if (!isCertificateError(error)) return error;
   const reason = await explainConnection(options).catch(() => undefined);
   return reason === undefined ? error : new CertificateRefusal(reason, { cause: error });
 }
 
-/** Returns the explanation, or undefined if the certificates are fine or the server does not respond. */
+/**
+ * Returns the explanation, or undefined if neither side reports a certificate problem or the TLS handshake does not
+ * complete.
+ */
 export async function explainConnection(options: ExplainOptions): Promise<string | undefined> {
   const { host, port, ca, cert, key, checkServer } = options;
   const address = `${host.includes(':') ? `[${host}]` : host}:${port}`;

@@ -43,7 +43,10 @@ export interface DatedCertificate {
   readonly validTo: string;
 }
 
-/** Returns the issue time. For a certificate signed by another program, returns the start of its validity period. */
+/**
+ * Returns the issue time from the serial number. A certificate from an earlier release gets its creation time instead,
+ * and one signed by another program usually gets the start of its validity period.
+ */
 export function issuedAtMs({ serialNumber, validFrom, validTo }: DatedCertificate): number {
   const time = withTime.exec(serialNumber)?.[1];
   if (time !== undefined) return Number.parseInt(time, 16);

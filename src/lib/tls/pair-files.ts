@@ -29,8 +29,8 @@ export function writeDurably(path: string, content: string, mode: number): void 
 }
 
 /**
- * Replaces the pair and returns true. Returns false without writing if another writer holds the lock, or if `unless`
- * returns true.
+ * Replaces the pair and returns true. Returns false without writing if the lock file exists, even a stale one, or if
+ * `unless` returns true.
  */
 export function replacePair(files: PairFiles, pair: Pair, unless: () => boolean = () => false): boolean {
   const lock = `${files.keyFile}.lock`;
@@ -45,7 +45,7 @@ export function replacePair(files: PairFiles, pair: Pair, unless: () => boolean 
   }
 }
 
-/** Completes a replacement that was interrupted. */
+/** Completes an interrupted replacement if it left the certificate and key mismatched. */
 export function settlePair(files: PairFiles): void {
   const next = nextOf(files);
   if (!existsSync(next) || pairFits(files)) return;

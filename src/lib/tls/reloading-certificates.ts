@@ -1,9 +1,9 @@
 /**
  * Reloads certificates when their files change, so that they can be rotated without a restart. New connections use the
- * new certificates, and existing ones continue. A mismatched pair or an unreadable file is reported once, and the last
- * good certificates stay in use.
- *
- * The files are polled every {@link refreshIntervalMs}, and only while a server or channel uses them.
+ * new certificates, and existing ones continue. A mismatched pair or an unreadable file is reported once per change,
+ * and the last good certificates stay in use.
+ *  By default, the files are polled every {@link refreshIntervalMs} while there is a listener, such as a server or
+ *  channel.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
@@ -45,7 +45,7 @@ function read(files: TlsFiles): Pems {
   return pems;
 }
 
-/** Returns a string that changes whenever one of the files changes. */
+/** Returns a string made of each file's modification time, size and inode, to detect changes. */
 function signature({ caFile, certFile, keyFile }: TlsFiles): string {
   const one = (file: string) => {
     const { mtimeMs, size, ino } = statSync(file, { throwIfNoEntry: false }) ?? { mtimeMs: 0, size: 0, ino: 0 };

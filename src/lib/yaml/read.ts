@@ -1,6 +1,6 @@
 /**
- * Reads YAML as kubectl does. The `yaml` package parses the structure, and `resolve-scalar.ts` interprets the scalars.
- * Use it for manifests, request bodies, kubeconfigs and any other file that Kubernetes tools also read.
+ * Reads YAML as kubectl does. The `yaml` package parses the structure, and `resolve-scalar.ts` interprets the unquoted
+ * scalars. Use it for manifests, request bodies, kubeconfigs and any other file that Kubernetes tools also read.
  */
 import {
   type Alias,
@@ -35,7 +35,7 @@ export interface YamlDocument {
 }
 
 /**
- * Parses all documents, skipping empty ones.
+ * Parses all documents, skipping those that are empty or null.
  *
  * @throws Error for invalid YAML; a syntax error names its line
  */
@@ -85,7 +85,7 @@ function parse(text: string): { documents: Parsed; source: string } {
 }
 
 /**
- * Returns the first document that is not empty, or null if there is none.
+ * Returns the first document that is neither empty nor null, or null if there is none.
  *
  * @throws Error for invalid YAML; a syntax error names its line
  */

@@ -63,8 +63,8 @@ function readInteger(text: string): bigint {
 const sexagesimal = /^[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+(?:\.[0-9_]*)?$/;
 
 /**
- * Whether every parser reads the unquoted text as the same string, including parsers that turn huge numbers into
- * infinity.
+ * Whether kubectl reads the unquoted text as a string, and it does not look like a number or a special key (`<<`, `=`)
+ * to other parsers, such as those that turn huge numbers into infinity.
  */
 export function staysText(text: string): boolean {
   const isNumber = sexagesimal.test(text) || float.test(text);

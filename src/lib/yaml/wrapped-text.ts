@@ -4,7 +4,10 @@
  */
 import type { YAMLParseError } from 'yaml';
 
-/** Returns the text with the scalar's continuation lines indented, or undefined if the error has another cause. */
+/**
+ * Returns the text with the scalar's continuation lines indented, or undefined if the error has another cause or the
+ * scalar is never closed.
+ */
 export function indentWrapped(text: string, { code, message, pos: [end] }: YAMLParseError): string | undefined {
   const quote = /^Missing closing (['"])quote/.exec(message)?.[1];
   if (code !== 'MISSING_CHAR' || quote === undefined) return undefined;

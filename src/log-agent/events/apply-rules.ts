@@ -9,7 +9,9 @@ import { withoutColors } from './colors.ts';
 import { changeField, changeSubtree, type Fields, fieldAt, mapTexts, valuesAt } from './field-paths.ts';
 
 export interface Content {
-  /** The original text from the container. */
+  /**
+   * The event's text before parsing and rules. For an event that arrived with fields but no text, these fields as JSON.
+   */
   readonly written: string;
   /** The part of the text that is sent in addition to the fields. */
   readonly text: string;
@@ -21,7 +23,11 @@ export type ApplyRule = (content: Content) => Content | undefined;
 
 const defaultMask = '***';
 
-/** @throws Error for an invalid pattern */
+/**
+ * Returns undefined if there are no rules.
+ *
+ * @throws Error for an invalid pattern
+ */
 export function compileRules(rules: readonly LogRule[]): ApplyRule | undefined {
   if (rules.length === 0) return undefined;
   const compiled = rules.map(compileRule);

@@ -108,7 +108,7 @@ export function forEachLine(block: Buffer, offset: number, times: TimeReader, on
     if (timeNs === undefined) {
       line.stream = '';
       line.partial = false;
-      // A line without a timestamp gets that of the previous line.
+      // A line that is not in the CRI format gets the last timestamp that was parsed.
       line.timeNs = times.lastNs;
       line.text = decode(start, end);
     } else {

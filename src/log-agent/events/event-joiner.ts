@@ -61,7 +61,7 @@ export class EventJoiner {
       before.partial = partial;
       before.cutEnd = line.cutEnd;
       this.#added(before, file, line);
-      // The rule can classify a line only once it is complete.
+      // Classifies the line again once it is complete, because the rule has seen only its first part.
       if (!partial && rule) before.state = Math.abs(rule(lastLine(before.text), before.state));
       // `#added` has already emitted the event if it was too long.
       if (!partial && !rule && this.#unfinished[stream]) this.#finish(stream);

@@ -91,7 +91,7 @@ export function mapTexts(value: FieldValue, change: (text: string) => string): F
   return Object.fromEntries(result);
 }
 
-/** Returns each split of the path at a dot whose first part names a field. */
+/** Returns each way to split the path at a dot such that the part before the dot names a field. */
 function splits(fields: Fields, path: string): [first: string, rest: string][] {
   const found: [string, string][] = [];
   for (let dot = path.indexOf('.'); dot >= 0; dot = path.indexOf('.', dot + 1))

@@ -11,8 +11,8 @@ const nameEnds = /"\s*:/g;
 const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^\s"[\]{},:]+/g;
 
 /**
- * Numbers that a double cannot hold become strings, and a repeated key gets a list of its values. Returns undefined if
- * the text is not a JSON object.
+ * Integers outside the safe range, and other numbers that are too large or too precise for a double, become strings. A
+ * repeated key gets a list of its values. Returns undefined if the text is not a JSON object.
  */
 export function parseJsonFields(line: string): Fields | undefined {
   const text = line.charCodeAt(0) === 0xfeff ? line.slice(1) : line;
@@ -28,7 +28,10 @@ export function parseJsonFields(line: string): Fields | undefined {
   }
 }
 
-/** Counts the object keys. Returns NaN if the value is too deep or has a number that may have been rounded. */
+/**
+ * Counts the object keys at all levels. Returns NaN if the value is too deep or has a number beyond the range of safe
+ * integers.
+ */
 function countNames(value: FieldValue, depth: number): number {
   if (typeof value === 'number') return Math.abs(value) <= Number.MAX_SAFE_INTEGER ? 0 : Number.NaN;
   if (typeof value !== 'object' || value === null) return 0;

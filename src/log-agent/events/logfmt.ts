@@ -3,8 +3,8 @@ import { withoutColors } from './colors.ts';
 
 /**
  * Returns undefined for a line that has no `name=value` pair, or has an empty name or an unterminated quote. A repeated
- * name gets a list of values. If exactly one word has no value, it becomes a field set to `true`; several such words
- * are treated as prose and returned as `rest`.
+ * name gets a list of values. If exactly one word has no value and is not already a name, it becomes a field set to
+ * `true`; otherwise such words are treated as prose and returned as `rest`.
  */
 export function parseLogfmt(
   line: string,
@@ -51,8 +51,8 @@ function plain(text: string, start: number): Value {
 }
 
 /**
- * Reads a quoted value as JSON, which matches Go's quoting for almost all characters. Returns undefined if it is
- * unterminated.
+ * Reads a quoted value as JSON, which matches Go's quoting for almost all characters. If that fails, its escapes are
+ * left as written. Returns undefined if it is unterminated.
  */
 function quoted(text: string, start: number): Value | undefined {
   let end = start + 1;

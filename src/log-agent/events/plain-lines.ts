@@ -1,4 +1,6 @@
-/** Parses lines that are not in the CRI format: node log files and the API server's audit log. Pure. */
+/**
+ * Parses lines that are not in the CRI format, such as those of node log files and the API server's audit log. Pure.
+ */
 import type { CriLine } from './cri-lines.ts';
 import { decodeText } from './decode-text.ts';
 

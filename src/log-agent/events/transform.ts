@@ -1,4 +1,4 @@
-/** Transforms a container's events into the records that are sent. Pure. */
+/** Transforms log events into the records that are sent. Pure. */
 import type { LogFormat, LogPipelineSpec } from '../../api/log-pipelines/types.ts';
 import type { LogRecord, LogSource } from '../record.ts';
 import { type Content, compileRules } from './apply-rules.ts';
@@ -43,7 +43,8 @@ export type ReadContent = (written: string, own: Fields) => Omit<Content, 'writt
  */
 export function contentReader({ rules = [] }: LogPipelineSpec, parse: EventFormat['parse']): ReadContent {
   const applyRules = compileRules(rules);
-  // With rules that drop or mask a field, the original line is not sent, because it would reveal that field.
+  // With rules that drop or mask a field, a parsed line is not sent in its original form, because it would reveal that
+  // field. Only its uncaptured text is sent.
   const hidesFields = rules.some(({ drop, mask }) => drop !== undefined || mask?.field !== undefined);
   return (written, own) => {
     const parsed = written === '' ? undefined : parse?.(written);

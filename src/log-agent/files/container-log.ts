@@ -1,10 +1,10 @@
 /**
- * Reads one container's log for one pipeline, across restarts and rotations, starting at the saved positions.
- *
- * Reading does not advance the saved positions. {@link ContainerLog.read} returns the positions reached (marks), which
- * the caller saves once the receiver has confirmed; until then {@link ContainerLog.rewind} undoes the read. The runtime
- * creates a new file before it finishes writing the old one, so the reader leaves a file only after it has been quiet
- * for a moment, and rechecks it as long as it exists.
+ * Reads one log (a container's, a node file or a spool) for one pipeline, across restarts and rotations, starting at
+ * the saved positions.
+ *  Reading does not advance the saved positions. {@link ContainerLog.read} returns the positions reached (marks), which
+ *  the caller saves once the receiver has confirmed; until then {@link ContainerLog.rewind} undoes the read. The
+ *  runtime creates a new file before it finishes writing the old one, so the reader leaves a file only after it has
+ *  been quiet for a moment, and rechecks it as long as it exists.
  */
 import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';
@@ -19,7 +19,7 @@ import { inodeOf, type LogFile, type LogFiles, LogFolder, type ReadAt } from './
 import { NodeFile } from './node-file.ts';
 import type { FilePosition, Positions } from './positions.ts';
 
-/** The size of a read buffer. A longer line is passed on in parts. */
+/** The size of a read buffer. A longer line is passed on in parts, unless `maxEventBytes` allows a larger buffer. */
 export const blockBytes = 256 * 1024;
 const lastOutputMs = 300;
 /** A multi-line event is complete when no line has arrived for this long. */
@@ -34,7 +34,10 @@ export interface ContainerLogOptions {
   /** The pipeline's name. */
   readonly pipeline: string;
   readonly folder: string;
-  /** The path of a plain log file, if this is not a container log. Content that predates the pipeline is not sent. */
+  /**
+   * The path of a plain log file that is not in the CRI format, such as a node file. Content that predates the pipeline
+   * is not sent.
+   */
   readonly file?: string | undefined;
   /** Whether that file appeared after the pipeline started, in which case all of it is sent. */
   readonly isNewFile?: boolean | undefined;
@@ -42,13 +45,15 @@ export interface ContainerLogOptions {
   readonly maxEventBytes?: number | undefined;
   /** Splits a transformed record into several. */
   readonly split?: ((record: LogRecord) => readonly LogRecord[]) | undefined;
-  /** A name that is stable across restarts and unique in the cluster. */
+  /** The log's name, from which the ids of its records are derived. It must be stable across restarts. */
   readonly name: string;
   /** The rule for joining lines. If undefined, every line is an event. */
   readonly lines: LineRule | undefined;
   /** `attempt` is the container's restart count. */
   readonly transformOf: (attempt: number) => Transform;
-  /** Lines older than this time are skipped. */
+  /**
+   * Files last modified before this time are skipped. In the CRI format, so are leading lines with an older timestamp.
+   */
   readonly sinceMs: number;
   readonly positions: Positions;
   readonly clock: Clock;
@@ -69,7 +74,7 @@ interface TrackedFile extends LogFile {
   at: number;
   /** The bytes after `at` that do not form a complete line yet. */
   tailBytes: number;
-  /** The saved position at the time the file was first seen. */
+  /** The file's saved position when this reader began to track it, or resumed after a rewind. */
   readonly sent: FilePosition;
   readonly idPrefix: string;
 }
@@ -156,7 +161,10 @@ export class ContainerLog {
     this.#files = [];
   }
 
-  /** Returns the oldest file with unread data, or undefined while an older file may still receive its last lines. */
+  /**
+   * Returns the oldest file with unread data. Returns undefined if there is none, or while an older file may still
+   * receive its last lines.
+   */
   #next(): TrackedFile | undefined {
     for (const [index, file] of this.#files.entries()) {
       const unreadBytes = file.sizeBytes - file.at;
@@ -178,7 +186,7 @@ export class ContainerLog {
     const before = new Map(this.#files.map((file) => [file.key, file]));
     const nowMs = clock.nowMs();
     const found = await this.#folder.files();
-    // The directory is missing, for example while it is being moved.
+    // The directory cannot be listed, for example while it is being moved.
     if (!found) return;
     this.#lookedAtMs = nowMs;
     const keys = new Set(found.map(({ key }) => key));

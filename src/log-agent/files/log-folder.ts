@@ -10,7 +10,10 @@ const logName = /^(\d+)\.log(?:\.(\d{8}-\d{9}))?(?:\.gz)?$/;
 
 export interface LogFile {
   readonly path: string;
-  /** The file's identity: `INODE:FIRST-TIME`. */
+  /**
+   * The file's identity, under which its position is saved: `INODE:FIRST-TIME` for a container log, usually
+   * `generation:ID` for a node file.
+   */
   readonly key: string;
   /** Makes the IDs of the file's lines unique if the key alone does not. */
   readonly salt?: string;
@@ -38,7 +41,10 @@ export class LogFolder implements LogFiles {
     this.path = path;
   }
 
-  /** Skips compressed and empty files. Returns undefined if the directory cannot be listed. */
+  /**
+   * Skips compressed files and those that have no key yet, such as empty ones. Returns undefined if the directory
+   * cannot be listed.
+   */
   async files(): Promise<LogFile[] | undefined> {
     for (let names = await this.#names(); names; ) {
       const files = await Promise.all(names.map((one) => this.#look(one)));
@@ -93,8 +99,8 @@ function orderOf(name: string): string {
 }
 
 /**
- * Computes {@link LogFile.key}. `fingerprint` matches the end of the identifying prefix. Returns undefined if the file
- * or its first line does not exist yet.
+ * Computes {@link LogFile.key} from the inode and a prefix of the content. `fingerprint` matches the end of that
+ * prefix. Returns undefined if the file cannot be opened or the prefix is still incomplete.
  */
 export async function keyOf(path: string, fingerprint = /[ \n]/): Promise<string | undefined> {
   const file = await open(path, 'r').catch(() => undefined);
@@ -104,7 +110,7 @@ export async function keyOf(path: string, fingerprint = /[ \n]/): Promise<string
     const { bytesRead, buffer } = await file.read(Buffer.alloc(fingerprintBytes), 0, fingerprintBytes, 0);
     const text = buffer.toString('latin1', 0, bytesRead);
     const end = text.search(fingerprint);
-    // Return no key while the first line is still being written.
+    // Returns no key while the identifying prefix is still being written.
     if (end < 0 && bytesRead < fingerprintBytes) return undefined;
     return `${ino}:${end < 0 ? text : text.slice(0, end)}`;
   } finally {

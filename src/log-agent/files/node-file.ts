@@ -24,7 +24,7 @@ interface Generation {
   /** The key under which its position is saved. */
   readonly key: string;
   readonly inode: number;
-  /** A sample of the content read so far. */
+  /** A sample of the content read so far, or of the content when the file was first seen if that is longer. */
   readonly sample: ContentSample;
   /** A copy that was seen before the original was truncated. It may be shorter than the content read so far. */
   readonly copy?: { readonly inode: number; readonly sample: ContentSample } | undefined;

@@ -20,7 +20,9 @@ const version = 1;
 const maxJournalBytes = 4 * 1024 * 1024;
 
 export interface FilePosition {
-  /** The offset up to which this stream's lines have been delivered. */
+  /**
+   * The offset up to which this stream's lines need no more sending: they were delivered, skipped or counted as lost.
+   */
   readonly stdout: number;
   readonly stderr: number;
   readonly gap?: Gap | undefined;
@@ -48,7 +50,7 @@ export class Positions {
   readonly #notes = new Map<string, Map<string, unknown>>();
   #file: number;
   #bytes = 0;
-  /** Whether a write has failed, in which case the next change rewrites the whole file. */
+  /** Whether the last write failed, in which case the next change rewrites the whole file. */
   #isIncomplete = false;
   readonly #onError: (error: unknown) => void;
 

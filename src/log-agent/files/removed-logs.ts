@@ -1,6 +1,7 @@
 /**
- * Keeps the logs of deleted pods. Their directories move to `.removed/` under the logs root, and stay until every
- * pipeline has sent them and a minimum time for users to read them has passed. `pod.json` in each identifies the pod.
+ * Keeps the logs of deleted pods. Their directories move to `.removed/` under the logs root. They stay until every
+ * pipeline has sent them and a minimum time for users to read them has passed, or until a limit in `kept-files.ts` is
+ * exceeded. `pod.json` in each identifies the pod.
  */
 import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';

@@ -116,7 +116,7 @@ export function outputProblems(output: LogPipelineOutput): OutputProblems | unde
   return { fields, others: problem === undefined ? [] : [problem] };
 }
 
-/** Replaces Secret references, which only agents resolve, with placeholders that pass validation. */
+/** Replaces Secret references, which are not resolved at validation, with placeholders that suit the field's type. */
 function withStandIns(name: string, value: unknown, field: Field | undefined): unknown {
   const one = field?.type === 'list' ? field.of : field;
   let text = { url: 'https://secret', endpoint: 'https://secret', path: '/secret' }[name] ?? 'secret';

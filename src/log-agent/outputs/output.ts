@@ -1,13 +1,13 @@
 /**
- * The interface of a log output, with one implementation per protocol. Retries and buffering belong to the pipeline,
- * not to the output.
+ * The interface of a log output, with one implementation per protocol. An output may resend within one `send`, for
+ * example to another receiver, but buffering and delayed retries belong to the pipeline.
  */
 import type { LogRecord } from '../record.ts';
 
 export interface LogOutput {
   /**
-   * Resolves when the receiver has confirmed all records or, if its protocol has no confirmation, when they are written
-   * to the connection. `batchId` is the same when the same batch is sent again.
+   * Resolves when the receiver has confirmed all records or, for an output that uses no confirmations, when they are
+   * written to the connection or file. `batchId` is the same when the same batch is sent again.
    *
    * @throws OutputError
    */
@@ -17,15 +17,18 @@ export interface LogOutput {
 }
 
 export interface OutputErrorDetails {
-  /** Whether the batch may be retried. If false, the receiver will never accept it. */
+  /**
+   * Whether any events of the batch should be retried. If false, the events that the receiver did not accept are
+   * dropped.
+   */
   readonly isTemporary: boolean;
   /**
    * The retry delay: the one that the receiver requested, or a long pause after an error that indicates wrong settings.
    */
   readonly retryAfterMs?: number;
-  /** The number of events that the receiver refused permanently. */
+  /** The number of events that the receiver refused permanently, if it is known. */
   readonly refusedCount?: number;
-  /** The batch indexes of the events to retry. If absent, all are retried. */
+  /** For a temporary error, the batch indexes of the events to retry. If absent, all are retried. */
   readonly again?: readonly number[];
   /** The receiver's own error text, which is appended to the message. */
   readonly reply?: string | undefined;

@@ -1,11 +1,11 @@
 /**
- * Sends a batch, splitting it in halves if the receiver refuses it as a whole, and reports the outcome of all its
- * events in one error.
+ * Sends a batch, splitting it in halves if it is too large or is rejected as invalid, and combines the failures of its
+ * parts into one error.
  */
 import type { LogRecord } from '../record.ts';
 import { OutputError } from './output.ts';
 
-/** The request exceeds the receiver's size limit. */
+/** The request exceeds the receiver's size limit, or the output's own `maxRequestBytes`. */
 export class TooLargeError extends OutputError {
   constructor(message: string, reply?: string) {
     super(message, { isTemporary: false, reply });
@@ -19,7 +19,10 @@ export class InvalidEventsError extends OutputError {
   }
 }
 
-/** Limits the search for invalid events in one batch. Parts that are refused after that are dropped whole. */
+/**
+ * Limits the search for invalid events in one batch. After this many splits, a part that is rejected as invalid is
+ * dropped whole.
+ */
 const maxSearchSplits = 256;
 
 /**

@@ -1,4 +1,7 @@
-/** Converts network errors to OutputErrors. They are not caused by the batch, so it can always be retried. */
+/**
+ * Converts network errors, and other unexpected errors of a send, to OutputErrors. They are marked as temporary, so the
+ * batch is retried.
+ */
 import { OutputError } from './output.ts';
 
 const known: Readonly<Record<string, string>> = {

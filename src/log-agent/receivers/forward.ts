@@ -1,7 +1,7 @@
 /**
  * Receives events over Fluentd's forward protocol v1 from Fluentd, Fluent Bit, Docker's log driver or application
- * loggers. A message is acknowledged once its events are stored. Until then its connection is not read, which gives the
- * sender backpressure.
+ * loggers. A message that requests an acknowledgment gets it once its events are stored. A connection is not read while
+ * its events are being stored, which gives the sender backpressure.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -21,7 +21,7 @@ const maxMessageBytes = 32 << 20;
 const maxUnpackedBytes = 128 << 20;
 /** The maximum total size of incomplete messages across all connections. */
 const maxWaitingBytes = 256 << 20;
-/** A large message is passed to `take` in batches of this many records. */
+/** A large message is passed to `take` in batches of at most this many records. */
 const recordsAtOnce = 5_000;
 /** A sender may half-close right after sending and still wait for acknowledgments. */
 const halves = { allowHalfOpen: true } as const;
@@ -38,7 +38,8 @@ export interface ForwardReceiverOptions {
   /** Passwords by user name; requires `sharedKey`. If absent, the key alone is enough. */
   readonly users?: Readonly<Record<string, string>> | undefined;
   /**
-   * Must resolve only when the events are stored; they are then acknowledged. If it rejects, the sender resends them.
+   * Must resolve only when the events are stored, because an acknowledgment may follow. If it rejects, the connection
+   * is closed without one, so a sender that waits for acknowledgments resends them.
    */
   readonly take: (records: readonly LogRecord[]) => Promise<void>;
   readonly logger: Logger;

@@ -21,8 +21,8 @@ import {
 const unpackers = { gzip: promisify(gunzip), zstd: promisify(zstdDecompress) } as const;
 const nil = 0xc0;
 /**
- * The largest time that the protocol can express. A larger value is probably not in seconds, and is replaced by the
- * time of receipt.
+ * The largest time, in seconds, that the protocol can express. A larger value is probably in another unit, and is
+ * replaced by the time of receipt.
  */
 const maxSeconds = 2 ** 32 - 1;
 const nsPerSecond = 1_000_000_000;

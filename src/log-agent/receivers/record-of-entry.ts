@@ -1,6 +1,6 @@
 /**
- * Converts entries received from other agents to records. It is the inverse of `outputs/event/event-form.ts`, and also
- * understands what Fluent Bit and Fluentd send. Pure.
+ * Converts entries received from other agents to records. It recognizes the main fields of
+ * `outputs/event/event-form.ts`, and those that Fluent Bit and Fluentd send. Pure.
  */
 import type { MsgpackMap, MsgpackValue } from '../../lib/msgpack/index.ts';
 import { decodeText } from '../events/decode-text.ts';
@@ -35,7 +35,7 @@ export class EntryRecords {
     const text = Buffer.isBuffer(written) ? decodeText(written) : written;
     const stream = named === 'stdout' || named === 'stderr' ? named : '';
     const source = this.#sourceOf(isMap(kubernetes) ? kubernetes : {}, kind);
-    // Everything without a dedicated property in the record stays a field.
+    // Remove the entries that have become properties of the record or its source. The rest stay fields.
     const own = fieldsOf(fields);
     if (typeof text === 'string') delete own[textName];
     if (stream !== '') delete own.stream;

@@ -1,6 +1,6 @@
 /**
- * Checks that delivered + counted as dropped = written, for each output and each way in which a receiver can fail. A
- * shipper reads real files, and its receiver returns the faulty reply throughout the first attempt.
+ * Checks that delivered + counted as dropped = written, for several outputs and many ways in which a receiver can fail.
+ * A shipper reads real files, and its receiver returns the faulty reply throughout the first attempt.
  */
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -46,7 +46,7 @@ interface Fault<T> {
   act(target: T, lines: readonly string[]): unknown;
 }
 
-/** The receiver's side of a test. */
+/** Records what the fake receiver got, and holds the fault that it simulates. */
 class Ledger<T> {
   readonly delivered = new Set<string>();
   readonly userAgents = new Set<unknown>();

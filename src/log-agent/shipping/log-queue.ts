@@ -130,7 +130,7 @@ export class LogQueue {
       entry.watcher = watcher;
       return true;
     } catch {
-      // Watching fails if the directory is gone or the system's watch limit is reached.
+      // Watching fails, for example, if the directory is gone or the system's watch limit is reached.
       return false;
     }
   }

@@ -1,7 +1,7 @@
 /**
- * Sends the logs of many containers to one receiver. It reads the next batch while the previous one is in flight, and
- * advances the positions only when a batch is confirmed. While the receiver is down, at most two batches are in memory;
- * the rest stays in the files.
+ * Sends the logs of many containers to one output. It reads the next batch while the previous one is in flight, and
+ * advances the positions only when each event of a batch is delivered or permanently refused. While the receiver is
+ * down, at most two batches are in memory; the rest stays in the files.
  */
 import { createHash } from 'node:crypto';
 import type { Clock } from '../../lib/clock.ts';
@@ -34,7 +34,7 @@ export interface ShipperOptions {
   readonly hidesReplies?: boolean;
   /** Called after a successful attempt, with undefined, and after a temporary failure, with the problem. */
   onOutcome(problem: string | undefined): void;
-  /** Reports permanently refused events. Called once per batch, when its positions advance. */
+  /** Reports permanently refused events. Called once for each batch that has any, just before its positions advance. */
   onRefused(count: number, problem: string): void;
 }
 
@@ -52,7 +52,7 @@ export class Shipper {
   readonly #done: Promise<void>;
   /** The files whose gap records are in a pending batch. */
   readonly #batchedGaps = new Set<string>();
-  /** Tasks that wait until no batch is in flight. */
+  /** Tasks queued by `whileStill`, which run when no batch is in flight. */
   #idleTasks: { readonly work: () => Promise<void>; readonly resolve: () => void }[] = [];
   #endPause: (() => void) | undefined;
   #loggedProblem: string | undefined;
@@ -245,7 +245,9 @@ export class Shipper {
   }
 }
 
-/** Derives a batch ID that is the same for the same events. */
+/**
+ * Derives a batch ID from the number of events and the first and last event IDs, so the same events give the same ID.
+ */
 function batchIdOf(records: readonly LogRecord[]): string {
   const hash = createHash('sha256');
   hash.update(`${records.length}/${records[0]?.id}/${records.at(-1)?.id}`);

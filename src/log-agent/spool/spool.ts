@@ -65,7 +65,7 @@ export class Spool {
     try {
       const { size } = await file.stat();
       const { buffer, bytesRead } = await file.read(Buffer.alloc(1), 0, 1, Math.max(0, size - 1));
-      // Terminate a partial line left by a kill or a full disk, so that it does not corrupt the next one.
+      // Terminate a partial line left by a kill or a full disk, so that the next line is not appended to it.
       if (bytesRead === 1 && buffer[0] !== 0x0a) await file.write('\n');
       this.#bytes = size;
       return file;

@@ -8,10 +8,16 @@ import { contentReader, type Transform } from '../events/transform.ts';
 import { asText, lineOf } from '../outputs/event/event-form.ts';
 import type { LogRecord, LogSource } from '../record.ts';
 
-/** Long lines are split at the same length as the runtime uses, and the reader joins the parts. */
+/**
+ * Long lines are split into parts of about this many UTF-16 code units, as the runtime splits at 16 KiB. The reader
+ * joins the parts.
+ */
 const maxPartLength = 16 * 1024;
 const maxSources = 10_000;
-/** The maximum length of an event's JSON, in UTF-16 code units. A longer event is truncated to `keptLength`. */
+/**
+ * The maximum length of an event's JSON, in UTF-16 code units. A longer event loses its fields, and keeps only the
+ * first `keptLength` units of its text or, without text, of the fields' JSON.
+ */
 const maxRecordLength = 8 * 1024 * 1024;
 const keptLength = 1024 * 1024;
 /** The maximum size in bytes of an event that a spool reader must join. */
@@ -50,7 +56,7 @@ export function splitRecord(record: LogRecord): LogRecord[] {
 export function spooledTransform({ metadata, spec }: LogPipeline): Transform {
   const contentOf = contentReader(spec, eventFormat(spec.parse).parse);
   const sources = new Map<string, LogSource>();
-  /** All events of a source share one object. */
+  /** Lets the events of a source share one object, so that outputs can cache its encoded form. */
   const shared = (source: LogSource): LogSource => {
     const key = JSON.stringify(source);
     const known = sources.get(key);
@@ -83,7 +89,10 @@ function isVisible(
   return selector === undefined || Object.keys(labels).length === 0 || selectorMatches(selector, labels);
 }
 
-/** Returns undefined for a truncated line. Such a record was never confirmed, so its sender has sent it again. */
+/**
+ * Returns undefined for a line that cannot be parsed, such as one truncated by a failed write. Such a record was never
+ * confirmed as stored, so its sender can send it again.
+ */
 function readRecord(text: string): LogRecord | undefined {
   try {
     const { timeNs, ...record } = JSON.parse(text) as Omit<LogRecord, 'timeNs'> & { timeNs: string };

@@ -10,7 +10,7 @@ export interface Received {
   readonly method: string;
   readonly path: string;
   readonly headers: IncomingHttpHeaders;
-  /** Uncompressed. */
+  /** The request body, after any gzip encoding has been decoded. */
   readonly body: Buffer;
 }
 

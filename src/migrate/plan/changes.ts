@@ -1,6 +1,6 @@
 /**
- * Finds the objects whose original has changed or been deleted since they were copied. Earlier copies are never
- * updated.
+ * Warns about objects whose original has changed or been deleted since they were copied. The migration does not apply
+ * such changes to earlier copies.
  */
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
@@ -10,9 +10,12 @@ import { isOurs, type PlanContext } from './context.ts';
 import type { Copy } from './plan.ts';
 import { isHistory } from './select.ts';
 
-/** Spec fields that each cluster fills in itself, or that users change to stop the source's workloads. */
+/**
+ * Spec fields that the comparison ignores, because each cluster fills them in itself or users change them to stop the
+ * source's workloads.
+ */
 const volatileSpec = ['suspend', 'clusterIP', 'clusterIPs', 'volumeName', 'claimRef'];
-/** Types whose objects can be deleted without losing other data. */
+/** The types for which the warning advises deleting a changed copy, because that loses no other data. */
 const disposable = /^(configmaps|secrets|services|deployments\.apps|daemonsets\.apps|ingresses\.networking\.k8s\.io)$/;
 
 function contentOf({ apiVersion, metadata, status, spec, ...rest }: KubernetesObject): object {
@@ -23,8 +26,8 @@ function contentOf({ apiVersion, metadata, status, spec, ...rest }: KubernetesOb
 }
 
 /**
- * Returns a digest of the source object's content. The object's UID is the salt, so that the digest reveals nothing
- * about a Secret.
+ * Returns a digest of the source object's content. The object's UID is the salt, so that a Secret's values cannot be
+ * guessed from the digest alone.
  */
 export function digestOf({ item, object }: Pick<Copy, 'item' | 'object'>): string {
   const { replicas } = (object.spec ?? {}) as { replicas?: number };

@@ -1,6 +1,6 @@
 /**
- * A HelmChart is copied only together with the objects that it needs. Alone, it would install its application on empty
- * volumes.
+ * Selects the HelmCharts to copy. A chart is copied only if the objects that it needs are selected too or already exist
+ * in the target. Alone, it would install its application on empty volumes.
  */
 
 import { type HelmChart, type HelmChartConfig, releaseOf } from '../../addons/helm/types.ts';
@@ -19,9 +19,15 @@ export const chartConfigType = 'helmchartconfigs.helm.cattle.io';
 const sealingKeyLabel = 'sealedsecrets.bitnami.com/sealed-secrets-key';
 
 export interface ChartSelection {
-  /** The IDs of the objects that are copied together with their HelmChart, even from a system namespace. */
+  /**
+   * The IDs of the objects that belong to a copied HelmChart. They are copied even from a system namespace, unless the
+   * user leaves them out.
+   */
   readonly moving: ReadonlySet<string>;
-  /** The IDs of the HelmCharts and HelmChartConfigs that are not copied. */
+  /**
+   * The IDs of the HelmCharts and HelmChartConfigs that stay behind because the chart, or an object that it needs, is
+   * not selected.
+   */
   readonly staying: ReadonlySet<string>;
 }
 
@@ -92,7 +98,10 @@ function claimsOf(member: Item, context: PlanContext): string[] {
   return [...mounted.map((name) => idOf(claimType, member.namespace, name)), ...ofSet];
 }
 
-/** IDs of the Secrets and ConfigMaps that a workload's pods read. */
+/**
+ * Returns the IDs of the Secrets and ConfigMaps that a workload's pods use as volumes, variables or pull secrets. For a
+ * Sealed Secrets controller, it adds the sealing keys.
+ */
 function settingsOf({ type, namespace, object }: Item, source: Inventory): string[] {
   const spec = podSpecOf(type, object);
   const containers = [...(spec?.containers ?? []), ...(spec?.initContainers ?? [])];

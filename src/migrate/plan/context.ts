@@ -3,7 +3,7 @@ import { annotationOf, type Inventory, type MigrationOptions, marks } from '../m
 import type { Findings } from './findings.ts';
 import type { SourceRecord } from './record.ts';
 
-/** The inputs that every part of the plan reads, and the collector of the plan's findings. */
+/** The shared inputs of the planning steps, and the collector of the plan's findings. */
 export interface PlanContext {
   readonly source: Inventory;
   readonly target: Inventory;
@@ -12,7 +12,7 @@ export interface PlanContext {
   readonly findings: Findings;
 }
 
-/** Whether a migration from this source created the target's object. */
+/** Whether the target's object is marked as a copy from this source cluster. */
 export function isOurs(object: TypedObject | undefined, source: Pick<Inventory, 'id'>): boolean {
   return annotationOf(object, marks.source) === source.id;
 }

@@ -12,7 +12,10 @@ import type { PlanContext } from './context.ts';
 type Clusters = Pick<PlanContext, 'source' | 'target'>;
 
 interface Location {
-  /** A file server, a CSI driver, or `node` for a node's own directory. */
+  /**
+   * Identifies the storage system: `nfs SERVER`, `smb` (with the server in `path`), or `node` for a directory on a
+   * node.
+   */
   readonly host: string;
   readonly path: string;
 }
@@ -94,10 +97,11 @@ export function volumeConflict(claim: Item, volume: PersistentVolume, clusters: 
 }
 
 /**
- * Checks every volume that a new claim could be bound to.
+ * Checks the volume that a new claim would get: one that is reserved for it, else one with its source volume's name,
+ * else all free volumes of the class and the location that the class would provision.
  *
- * @returns the name of the claim's source volume, if the target has a free volume with that name and none that is
- * reserved for the claim
+ * @returns the name of the claim's source volume, if the target has a free volume of the class with that name and none
+ * that is reserved for the claim
  */
 export function checkNewVolume(claim: Item, className: string, context: PlanContext): string | undefined {
   const { source, target, findings } = context;
@@ -132,8 +136,8 @@ export function checkNewVolume(claim: Item, className: string, context: PlanCont
 }
 
 /**
- * Returns the location that the class would provision for the claim. Without `subDir`, the directory is named after the
- * new volume.
+ * Returns the location that an NFS or SMB class would provision for the claim, or undefined for other classes. Without
+ * `subDir`, the directory is named after the new volume.
  */
 function provisionedAt(storageClass: StorageClass | undefined, { namespace = '', name }: Item): Location | undefined {
   const entries = Object.entries(storageClass?.parameters ?? {}).map(([key, value]) => [

@@ -27,12 +27,13 @@ export const stages = [
   'configuration',
   'custom resources',
   'workload history',
-  // Workloads that an operator owns are created before the operator, which would otherwise create them itself.
+  // Workloads that have a controller, usually an operator, are created before the operator, which would otherwise
+  // create them itself.
   'workloads of operators',
   'webhook servers',
   'webhooks',
   'workloads',
-  // These come last, because they could reject or rescale the earlier objects.
+  // These come last, because they could reject, rescale or install objects that the earlier stages create.
   'quotas, autoscalers, policies and charts',
 ] as const;
 export type Stage = (typeof stages)[number];
@@ -52,9 +53,14 @@ export interface Plan {
   readonly copies: readonly Copy[];
   /** The volumes whose data has not been copied yet. */
   readonly volumes: readonly VolumeGroup[];
-  /** The volumes that an earlier run has copied, and whose source may have changed since. */
+  /**
+   * The volumes that an earlier run has copied, to be compared with their source again. Those in `stale` are excluded.
+   */
   readonly rechecks?: readonly VolumeGroup[];
-  /** The IDs of the claims that were already copied, but that a pod or CronJob in the source still writes to. */
+  /**
+   * The IDs of the claims that were already copied, but that a pod or CronJob in the source still writes to, unless
+   * `--overwrite-volume` names them.
+   */
   readonly stale?: readonly string[];
   readonly findings: readonly Finding[];
 }

@@ -9,10 +9,13 @@ import { scalableTypes, specOf } from './workloads.ts';
 
 /** Keyed by the IDs of the source's objects. */
 export interface SourceRecord {
-  /** Each workload's last non-zero replica count. */
+  /**
+   * Each workload's last non-zero replica count that a migration run has seen. A Deployment's ReplicaSets are not
+   * recorded.
+   */
   readonly replicas: Readonly<Record<string, number>>;
   readonly activeCronJobs: Readonly<Record<string, true>>;
-  /** The node on which each claim was last mounted. */
+  /** For each claim, the node of the last pod that a migration run has seen using it. */
   readonly claimNodes: Readonly<Record<string, string>>;
 }
 

@@ -1,4 +1,4 @@
-/** Renders the plan as text and as JSON. */
+/** Renders the plan as text, and summarizes it for the JSON output. */
 import type { Level } from './findings.ts';
 import type { Plan } from './plan.ts';
 import { storedRelease } from './system-objects.ts';

@@ -10,7 +10,7 @@ import { isSystemObject, systemNamespaces } from './system-objects.ts';
 import { checkTraefikConfig, traefikConfigId } from './traefik-config.ts';
 import { isJobFinished, isPodFinished } from './workloads.ts';
 
-/** The Trimast add-on that provides each API group that is built into k3s. */
+/** The Trimast add-ons that provide these API groups, which k3s includes by default. */
 const addonOfGroup = new Map([
   ['helm.cattle.io', 'helm'],
   ['traefik.io', 'ingress'],
@@ -33,7 +33,10 @@ function anyOf(patterns: readonly string[]): (item: Item) => boolean {
     matchers.some((matches) => matches(id) || (namespace && matches(`namespaces/${namespace}`)));
 }
 
-/** Whether the object is part of a workload's history: a ReplicaSet, a ControllerRevision, or a CronJob's Job. */
+/**
+ * Whether the object is part of a workload's history: a ReplicaSet, ControllerRevision or Job whose controller is a
+ * built-in workload, such as a Deployment or CronJob.
+ */
 export function isHistory(item: Item, source: Inventory): boolean {
   const owner = source.controllerOf(item);
   const isKept = ['replicasets.apps', 'controllerrevisions.apps', jobType].includes(item.type);
@@ -116,8 +119,9 @@ function checkSelection({ source, target, options, findings }: PlanContext): voi
 }
 
 /**
- * Whether the object is skipped because it is terminating, is recreated by its controller or add-on, is a pod that runs
- * to completion, or belongs to the volume snapshot API. Warns about some of these cases.
+ * Whether the object is skipped because it or its namespace is terminating, its controller or add-on recreates it, it
+ * is a pod that has finished or runs to completion, or it belongs to the volume snapshot API. Warns about some of these
+ * cases.
  */
 function isTransient(item: Item, { source, findings }: PlanContext): boolean {
   const { id, type, resource, object } = item;
@@ -149,8 +153,8 @@ function isTransient(item: Item, { source, findings }: PlanContext): boolean {
 }
 
 /**
- * Whether a history object, such as a ReplicaSet, is copied. It is copied only together with its workload, and is not
- * added to a workload that already exists in the target.
+ * Whether a history object, such as a ReplicaSet, is part of the plan. Its workload must be selected. If that workload
+ * already exists in the target, only history that an earlier run copied is included.
  */
 function belongsToCopy(item: Item, selected: ReadonlySet<string>, { source, target }: PlanContext): boolean {
   const owner = source.controllerOf(item)!;

@@ -23,7 +23,10 @@ const nodeLocalProvisioners = new Set([
 export interface StoragePlan {
   /** The selected items, with the classes and PersistentVolumes that the target is to have. */
   readonly items: Item[];
-  /** IDs of the claims whose data is copied. */
+  /**
+   * IDs of the claims that have separate volumes in the two clusters. Their data is copied by this run, unless an
+   * earlier run has copied the claim.
+   */
   readonly copied: ReadonlySet<string>;
   /** IDs of the claims that are bound to the same network volume in both clusters. */
   readonly shared: ReadonlySet<string>;
@@ -142,7 +145,10 @@ function checkClassNames({ source, target, options, findings }: PlanContext): vo
   }
 }
 
-/** Checks that the target has the claim's class, and adapts the access modes of `claim` in place. */
+/**
+ * Checks that the target has or will get the claim's class. For Trimast's local driver, changes multi-node access modes
+ * of `claim` to ReadWriteOnce, in place.
+ */
 function fitToClass(
   id: string,
   claim: PersistentVolumeClaim,

@@ -1,6 +1,6 @@
 /**
- * Identifies objects that belong to the source cluster itself: state that every cluster generates, and k3s' bundled
- * components.
+ * Identifies objects that belong to the source cluster itself, such as state that every cluster generates, and the
+ * built-in components of Kubernetes, k3s, kubeadm and Trimast.
  */
 import { guardedAnnotation } from '../../addons/helm/guard.ts';
 import { qualifiedResource } from '../../api/status.ts';
@@ -25,8 +25,9 @@ const runtimeTypes = new Set([
 const systemGroups = /(^|\.)(k3s\.cattle\.io|trimast\.io|internal\.apiserver\.k8s\.io|storagemigration\.k8s\.io)$/;
 
 /**
- * The namespaces whose objects are not copied by default. They include those of network plugins, because a second pod
- * network or service proxy would break the target's own.
+ * The namespaces whose objects are not copied by default, except for users' HelmCharts and what they need. The list
+ * includes the namespaces of network plugins, because a second pod network or service proxy would break the target's
+ * own.
  */
 export const systemNamespaces: ReadonlySet<string> = new Set([
   'kube-system',
@@ -112,7 +113,7 @@ function isBuiltIn({ id, type, namespace, name, resource, object }: Item): boole
   if (namespace === undefined)
     return resource.group === 'rbac.authorization.k8s.io' && /^(system:k3s-|k3s-|kubeadm:|trimast:)/.test(name);
   if (!systemNamespaces.has(namespace)) return false;
-  // The accounts of kube-controller-manager's controllers.
+  // Matches the accounts of kube-controller-manager's controllers, and `default`.
   const isControllerAccount = /-(controller|collector|cleaner|signer|publisher|binder|autoscaler)$|^default$/.test(
     name,
   );

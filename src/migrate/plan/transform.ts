@@ -10,12 +10,13 @@ import { isHistory } from './select.ts';
 import { isJobFinished, podSpecOf, renameNodes, scalableTypes, specOf } from './workloads.ts';
 
 /**
- * The copy of an object. It is created first, then given its status, and only then resumed if it is a Job or CronJob.
+ * The copy of an object, in the order of its writes: `object` is created, `status` is set if there is one, and a Job or
+ * CronJob is resumed last.
  */
 export interface Transformed {
   readonly object: KubernetesObject;
   readonly status?: Record<string, unknown> | undefined;
-  /** Whether `spec.suspend` is cleared once the status is set. */
+  /** Whether the last write sets `spec.suspend` to false. */
   readonly resume?: boolean | undefined;
 }
 
@@ -61,8 +62,8 @@ export function transform(item: Item, context: PlanContext): Transformed {
       if (context.target.ofType(item.type).length > 0) dropAnnotations(object, /\/is-default-class$/);
       break;
   }
-  // Keep a custom resource's status. Operators store facts there that they cannot observe again, such as that a
-  // pipeline has run.
+  // Keep the status of custom resources, except those of the Helm controller. Operators store facts there that they
+  // cannot observe again, such as that a pipeline has run.
   const keepsStatus = isCustom(item, context) && item.resource.group !== 'helm.cattle.io' && status !== undefined;
   if (!keepsStatus) return { object };
   if (!item.resource.subresources.includes('status')) return { object: { ...object, status } };
@@ -116,7 +117,8 @@ function resetGenerations(value: unknown, generation: number | undefined): unkno
 }
 
 /**
- * Every Job is created suspended. A finished Job then gets its final status, so it starts no pod when it is resumed.
+ * Every Job is created suspended. A finished Job then gets its final status, so it starts no pod when it is resumed. An
+ * unfinished Job stays suspended.
  */
 function transformJob(item: Item, object: KubernetesObject, { findings, target }: PlanContext): Transformed {
   const { spec, metadata } = object as Job;
@@ -144,8 +146,9 @@ function transformJob(item: Item, object: KubernetesObject, { findings, target }
 }
 
 /**
- * Creates the CronJob suspended, and resumes it only after the source has suspended it, so that it is active in at most
- * one cluster. The target continues from the source's last run.
+ * Creates the CronJob suspended. It is resumed only if an earlier run saw the original active and the original is now
+ * suspended, so that the migration never makes it active in both clusters. The target continues from the source's last
+ * run.
  */
 function transformCronJob(item: Item, object: KubernetesObject, { record }: PlanContext): Transformed {
   const { lastScheduleTime, lastSuccessfulTime } = (item.object.status ?? {}) as Record<string, string | undefined>;
@@ -156,7 +159,10 @@ function transformCronJob(item: Item, object: KubernetesObject, { record }: Plan
   return { object, status, resume: !isActive && record.activeCronJobs[item.id] === true };
 }
 
-/** Removes the fields that admission and the scheduler added to the pod, and its ephemeral containers. */
+/**
+ * Removes the pod's node name, its ephemeral containers, and what admission sets again in the target: priority,
+ * preemption policy, overhead and the token volume.
+ */
 function unbindPod({ spec }: Pod): void {
   const isToken = ({ name }: { name: string }) => name.startsWith('kube-api-access-');
   for (const field of ['nodeName', 'priority', 'preemptionPolicy', 'overhead', 'ephemeralContainers'] as const)
@@ -172,7 +178,10 @@ function unbindClaim(claim: PersistentVolumeClaim, context: PlanContext): void {
   if (spec.storageClassName !== undefined) spec.storageClassName = renameClass(spec.storageClassName, context);
 }
 
-/** Sets the reclaim policy to Retain. Both clusters refer to the same storage, so the target must never delete it. */
+/**
+ * Sets the reclaim policy to Retain, because both clusters refer to the same storage and the target must never delete
+ * it. Also keeps only the claim's namespace and name in `claimRef`, so that the copied claim can bind.
+ */
 function retainVolume(volume: PersistentVolume): void {
   dropAnnotations(volume, bindingAnnotations);
   const spec = volume.spec!;

@@ -21,12 +21,16 @@ export interface VolumeCopy {
 }
 
 /**
- * Claims that a pod mounts together. One helper pod mounts them all in the target, so they are placed on the same node.
+ * Claims that must share a node because pods mount them together, or a single claim. One helper pod mounts them all in
+ * the target.
  */
 export interface VolumeGroup {
   readonly namespace: string;
   readonly volumes: readonly VolumeCopy[];
-  /** The nodes on which all workloads of these claims may run. The first is preferred. */
+  /**
+   * The nodes allowed for the target's helper pod; the first is preferred. For a first copy, these are the nodes on
+   * which all workloads of the claims may run. For a recheck, they are all nodes.
+   */
   readonly nodes: readonly string[];
 }
 
@@ -77,8 +81,8 @@ export function planVolumes(copies: readonly Copy[], storage: StoragePlan, conte
 }
 
 /**
- * Classifies the claims that an earlier run has released. A claim is `stale` if the source still writes to it. The
- * others are `rechecks`, which the copier compares with the source.
+ * Classifies the claims that an earlier run has released. A claim is `stale` if the source still writes to it and
+ * `--overwrite-volume` does not name it. The others are `rechecks`, which the copier compares with the source.
  */
 export function planRechecks(
   copies: readonly Copy[],
@@ -206,8 +210,9 @@ function originOf({ claim }: VolumeCopy, context: PlanContext): string {
 }
 
 /**
- * Chooses the preferred node. Volumes from different source nodes go to different nodes if there are enough, so that
- * replicas stay apart.
+ * Chooses the preferred node: the one that `--node` maps `origin` to, the one already chosen for `origin`, or one with
+ * the same name. Otherwise it takes the least used eligible node, so that replicas from different source nodes stay
+ * apart.
  */
 function preferNode(
   origin: string,

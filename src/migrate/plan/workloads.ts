@@ -1,4 +1,4 @@
-/** The kinds that start pods, and the nodes on which their pods may run. */
+/** Helpers for the kinds that start pods: their pod specs, their claims, and the nodes on which their pods may run. */
 import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { Node, PersistentVolumeClaim, Pod, PodSpec, PodTemplateSpec } from '../../api/generated/types/core-v1.ts';
 import { matchesAnyTerm } from '../../api/meta/node-selector.ts';
@@ -31,7 +31,7 @@ export function podSpecOf(type: string, object: KubernetesObject): PodSpec | und
   return (spec.jobTemplate?.spec ?? spec).template?.spec;
 }
 
-/** Returns the claims that a StatefulSet has created from its templates, grouped by ordinal. */
+/** Returns the IDs of the source's claims whose names match a StatefulSet's claim templates, grouped by ordinal. */
 export function claimsOfSet(set: Item, { source }: { readonly source: Inventory }): string[][] {
   const prefixes = (specOf(set.object).volumeClaimTemplates ?? []).map(({ metadata }) =>
     idOf(claimType, set.namespace, `${metadata?.name}-${set.name}-`),

@@ -27,7 +27,9 @@ export function writesTo(pod: Pod, claimName: string): boolean {
   return !isPodFinished(pod) && !labelOf(pod, marks.helper) && writtenClaims(pod.spec).includes(claimName);
 }
 
-/** For each claim's ID, the pods and active CronJobs that write to it. */
+/**
+ * Returns, for each claim's ID, the unfinished pods and active CronJobs that may write to it. Helper pods do not count.
+ */
 export function findWriters(source: Inventory): Map<string, Item[]> {
   const writers = new Map<string, Item[]>();
   const pods = source

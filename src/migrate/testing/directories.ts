@@ -1,4 +1,7 @@
-/** Two clusters whose volumes are temporary directories, on which the helpers' real scripts run. */
+/**
+ * A test fixture that runs the volume copier against fake clusters. The volumes are temporary directories, on which the
+ * helpers' real scripts run.
+ */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';

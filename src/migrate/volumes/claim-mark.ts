@@ -4,7 +4,8 @@
  * `migrate.trimast.io/data` is one of:
  * - `copying`: created, and not written yet.
  * - `copying HELPER`: being written.
- * - `copied SOURCE-STAMP TARGET-STAMP`: verified.
+ * - `copied SOURCE-STAMP TARGET-STAMP`: written completely. SOURCE-STAMP is `unverified` if a live copy could not be
+ *   verified.
  * - `done`: released to its workloads.
  *
  * `migrate.trimast.io/copy` is a `CopyRecord` in JSON, in the states `copied` and `done`. Release 21eb6bf does not
@@ -14,8 +15,8 @@ import type { TypedObject } from '../../api/types.ts';
 import { annotationOf, marks } from '../model.ts';
 
 /**
- * The output of the scripts `stamp` and `checksums`. Both are empty if a live volume could not be read, or if it
- * changed during its copy.
+ * The output of the scripts `stamp` and `checksums`. They are empty if they are unknown, for example because a live
+ * volume could not be read or changed during its copy.
  */
 export interface Snapshot {
   readonly stamp: string;

@@ -1,6 +1,6 @@
 /**
- * Reads and updates the progress annotations of the claims that a run copies. Each update is conditional on the
- * previous value, so if two runs overlap, only the later one can finish.
+ * Tracks the claims that a run copies: their progress annotations, their volumes, and the pods that use them. Each
+ * progress update is conditional on the previous value, so a run fails if an overlapping run has taken over the claim.
  */
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { claimNames } from '../../api/meta/pod-claims.ts';
@@ -17,7 +17,7 @@ export const nameOf = ({ namespace, name }: Item): string => `${namespace}/${nam
 export class Claims {
   readonly #source: Pick<ApiClient, 'list'>;
   readonly #target: ApiClient;
-  /** The last state of each target claim that this run has seen, by ID. */
+  /** The annotations of each target claim as this run last read or wrote them, by claim ID. */
   readonly #known = new Map<string, TypedObject>();
 
   constructor(source: Pick<ApiClient, 'list'>, target: ApiClient) {

@@ -1,9 +1,10 @@
 /**
  * Copies volumes from a helper pod in the source to one in the target, through this process, in three steps.
  *
- * 1. `check` examines both sides of every volume, and refuses the run before any file is written.
+ * 1. `check` examines the volumes, and refuses the run before any file is written.
  * 2. `copyGroup` examines them again, copies, and compares the copy with a prior snapshot of the source.
- * 3. `release` verifies that no source has changed since, and releases the claims to their workloads.
+ * 3. `release` checks whether a source has changed since, which only `copyLive` tolerates, and releases the claims to
+ *    their workloads.
  *
  * Files in the target are deleted only if `decide` has proof that this migration wrote them, or the user's consent.
  */
@@ -63,18 +64,24 @@ interface Root {
   readonly name: string;
 }
 
-/** A reason not to touch a volume. */
+/** The error for a target volume that must not be written. Its message gives the reason. */
 class Refused extends MigrationError {}
 
 export class VolumeCopier {
-  /** IDs of the claims whose source has changed since it was read. Only `copyLive` tolerates that. */
+  /**
+   * IDs of the claims whose copy may be out of date, because the source has changed since it was read or could not be
+   * verified. Only `copyLive` tolerates that.
+   */
   readonly stale: string[] = [];
   readonly #parts: CopierParts;
   readonly #claims: Claims;
   /** The latest snapshots of this run, by claim ID. */
   readonly #sources = new Map<string, Snapshot>();
   readonly #targets = new Map<string, Snapshot>();
-  /** The groups that an earlier run has copied completely, and whose source is unchanged. */
+  /**
+   * The groups that an earlier run has released, whose source is unchanged, and that `--overwrite-volume` does not
+   * affect. They are not copied again.
+   */
   readonly #current = new Set<VolumeGroup>();
 
   constructor(parts: CopierParts) {
@@ -224,8 +231,8 @@ export class VolumeCopier {
   }
 
   /**
-   * Whether all volumes of a group are up to date. They are checked together, so that a pod never gets old data in one
-   * and new data in another.
+   * Whether all volumes of a group were released earlier, are unchanged in the source, and are not to be overwritten.
+   * They are checked together, so that a pod does not get old data in one and new data in another.
    */
   async #isCurrent(readings: readonly Reading[]): Promise<boolean> {
     for (const { claim, from, overwrite } of readings) {

@@ -1,6 +1,6 @@
 /**
- * Manages the pods that mount claims and run commands. They are the only objects that a migration creates or deletes in
- * the source.
+ * Manages the helper pods, which mount claims and run commands. A migration creates or deletes no other objects in the
+ * source.
  */
 import type { Pod, PodSpec } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
@@ -32,7 +32,7 @@ export interface HelperSettings {
 export interface Helper {
   readonly name: string;
   stream(script: string, claim: string, stdin?: AsyncIterable<Buffer>): AsyncIterable<Buffer>;
-  /** Runs a script with a short output, and returns that output. */
+  /** Runs a script and returns its trimmed output, cut off after `maxTextBytes` characters. */
   text(script: string, claim: string, stdin?: AsyncIterable<Buffer>): Promise<string>;
 }
 
@@ -140,7 +140,7 @@ export class HelperPods {
 
 /**
  * Builds a helper pod that meets the baseline Pod Security Standard. It has no `fsGroup`, which would change the files'
- * owners.
+ * group and mode.
  */
 export function helperPod(
   namespace: string,

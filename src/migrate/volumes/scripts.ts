@@ -11,7 +11,7 @@ const sorted = 'sort -z -S 64M';
 const digest = 'sha256sum | cut -c1-32';
 const journalName = '.trimast-migrate-journal';
 const journal = `./${journalName}`;
-/** Matches everything except the journal and an empty `lost+found`, which every new file system has. */
+/** Matches everything except the journal and an empty `lost+found`, which a new ext4 file system has. */
 const isData = `! -path ${journal} ! \\( -path ./lost+found -type d -empty \\)`;
 const names = `find . -mindepth 1 ${isData} \\( -type d -printf '%p/\\n' -o -print \\)`;
 const distinctLines = 'sort -u -S 64M | wc -l';
@@ -41,8 +41,8 @@ export const scripts = {
    */
   measure: `{ du -s -B1 . || true; } | cut -f1; ${search('-printf .')} | wc -c`,
   /**
-   * A digest of names, sizes and change times, which detects any change without reading the files. It is not comparable
-   * between volumes.
+   * A digest of the names, sizes and change times below the root, which detects changes without reading the files. It
+   * is not comparable between volumes.
    */
   stamp: `find . -mindepth 1 ! -path ${journal} -printf '%C@ %s %p\\0' | ${sorted} | ${digest}`,
   /** Prints `empty` or `filled`. */
@@ -51,7 +51,10 @@ export const scripts = {
   identity: `find . -maxdepth 0 ${identity}`,
   /** The file system's type and ID. */
   fileSystem: `stat -f -c '%T %i' .`,
-  /** The identities of empty directories. A new target volume that is nested in this one would be among them. */
+  /**
+   * Prints the identities of up to `maxEmptyDirectories` empty directories. A new target volume that is nested in this
+   * one is such a directory.
+   */
   emptyDirectories: `n=0; ${search(`-type d -empty ${identity}`)} | while read -r line; do ((n++ >= ${maxEmptyDirectories})) || echo "$line"; done`,
   /**
    * Writes the volume as a tar archive. tar's exit code 1 means that a file changed while it was read. It is ignored,
@@ -59,8 +62,8 @@ export const scripts = {
    */
   pack: `${tar} --format=posix --sparse --blocking-factor=128 --warning=no-file-ignored -cf - . || [ $? = 1 ]`,
   /**
-   * Prints `ours` if the journal lists every file, and only the last listed file was written after the journal.
-   * Otherwise prints `unknown`.
+   * Prints `ours` if the journal lists every file, and no file except possibly the last listed one was written after
+   * the journal. Otherwise prints `unknown`.
    */
   authorship: `${accounted}; if is_accounted; then echo ours; else echo unknown; fi`,
   /**

@@ -15,7 +15,7 @@ export interface Usage {
   readonly files: number;
 }
 
-/** Returns the size in MiB that the data needs, or undefined if the requested size is enough. */
+/** Returns the estimated size in MiB that the data needs, or undefined if the requested size is enough. */
 export function enlargedMib(requestedBytes: number, { bytes, files }: Usage): number | undefined {
   const needed = Math.max(bytes, files * bytesPerInode) * overheadFactor + overheadBytes;
   return needed > requestedBytes ? Math.ceil(needed / mib) : undefined;

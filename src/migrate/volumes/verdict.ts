@@ -1,4 +1,7 @@
-/** Decides whether a volume is copied, kept or refused, from the contents of both sides. Pure. */
+/**
+ * Decides whether a volume is copied, resumed, kept or refused, from the contents of both sides and the claim's
+ * recorded progress. Pure.
+ */
 import { type ClaimMark, isSame, type Snapshot } from './claim-mark.ts';
 
 export interface Contents extends Snapshot {
@@ -34,8 +37,8 @@ export function decide({ mark, source, target, isAccounted, sourceUid, overwrite
   }
   const isUntouched = record ? isSame(record.target, target) : target.stamp !== '' && target.stamp === targetStamp;
   if (isUntouched && isSame(record?.source, source)) return 'keep';
-  // Equal checksums mean that the copy is current, unless a recorded stamp shows that the source has changed. Checksums
-  // omit ACLs and extended attributes, so the stamp takes precedence.
+  // Equal checksums count as a current copy, except if the target still matches its record, which here means that the
+  // source does not. That change may be in ACLs or extended attributes, which the checksums omit.
   const isEqual = source.checksums !== '' && source.checksums === target.checksums;
   if ((isEqual && !(record && isUntouched)) || (source.isEmpty && target.isEmpty)) return 'keep';
   if (overwrite) return 'copy';

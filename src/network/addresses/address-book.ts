@@ -61,7 +61,10 @@ export class AddressBook {
     return former;
   }
 
-  /** Applies claims relayed by peers. They matter only for addresses assigned to this node. */
+  /**
+   * Applies claims relayed by peers. A claim is kept only if the masters have assigned its address to this node and it
+   * outranks the newest known claim.
+   */
   tell(claims: readonly Claim[], nowMs: number): void {
     for (const claim of claims) {
       const isGiven = this.#assigned.get(claim.address)?.holder === this.#nodeName;

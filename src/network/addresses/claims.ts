@@ -9,8 +9,8 @@ export interface Claim {
   readonly address: string;
   readonly holder: string;
   /**
-   * The revision of the Service that records the assignment. Revisions only increase, even if the address moves to
-   * another Service.
+   * The resource version of the Service that records the assignment. Resource versions are cluster-wide, so they order
+   * claims even if the address moves to another Service.
    */
   readonly revision: number;
 }

@@ -7,7 +7,7 @@ import { addressToBigint, bigintToAddress } from '../../api/meta/address-range.t
 
 export const etherTypes = { arp: 0x0806, ipv6: 0x86dd } as const;
 
-/** A host with this MAC address claims or uses the IP address. */
+/** The claim, read from a frame on the link, that the host with this MAC address uses the IP address. */
 export interface LinkClaim {
   readonly address: string;
   readonly mac: string;
@@ -27,7 +27,8 @@ const allNodes = 'ff02::1';
 const allNodesMac = '33:33:00:00:00:01';
 
 /**
- * Builds a gratuitous ARP or unsolicited neighbour advertisement, which makes neighbours switch to `mac` immediately.
+ * Builds a gratuitous ARP or unsolicited neighbour advertisement, which tells neighbours to update their cached entry
+ * to `mac`.
  */
 export function announcement(address: string, mac: string): Buffer {
   if (!isIPv6(address)) return arp(mac, addressBytes(address), addressBytes(address));
@@ -47,7 +48,9 @@ export function probe(address: string, mac: string): Buffer {
   return ipv6Frame({ mac, to, from: '::', destination: toAddress(destination) }, body);
 }
 
-/** Returns undefined if the frame claims no address. */
+/**
+ * Returns the claim in an ARP packet or a neighbour advertisement. Returns undefined for probes and all other frames.
+ */
 export function readClaim(frame: Buffer): LinkClaim | undefined {
   if (frame.length < ethernetBytes + arpBytes) return undefined;
   const type = frame.readUInt16BE(12);

@@ -1,4 +1,7 @@
-/** The masters' `network.bgp` setting: the routers to which nodes announce load balancer addresses. Pure. */
+/**
+ * The masters' `network.bgp` setting: the nodes' autonomous system number, and the routers to which they announce load
+ * balancer addresses. Pure.
+ */
 import { isIP } from 'node:net';
 
 export interface BgpConfig {

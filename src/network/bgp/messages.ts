@@ -23,7 +23,10 @@ export interface Open {
   readonly hasFourByteAsn: boolean;
   /** The graceful restart time: how long routes are kept after the connection breaks. Undefined if unsupported. */
   readonly restartSeconds?: number | undefined;
-  /** Whether the speaker has just restarted, with its forwarding state intact. */
+  /**
+   * Whether to set the graceful restart "Restart State" bit, which tells the peer that this speaker has just started.
+   * It is not decoded from a router's OPEN.
+   */
   readonly hasRestarted?: boolean;
 }
 

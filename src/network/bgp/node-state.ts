@@ -1,4 +1,4 @@
-/** Whether a node should attract the traffic of load balancers. Pure. */
+/** Determines a node's BGP peers, and whether it should attract the traffic of load balancers. Pure. */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import type { BgpPeer } from './config.ts';
 

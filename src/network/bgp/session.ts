@@ -22,11 +22,11 @@ import {
 } from './messages.ts';
 import { explainNotification } from './notifications.ts';
 
-/** How long to wait for the router's OPEN. */
+/** The time limit for connecting and receiving the router's OPEN. */
 const openLimitMs = 10_000;
 const firstRetryMs = 1_000;
 const maxRetryMs = 60_000;
-/** How long a router keeps the routes while the agent restarts. */
+/** How long a router that supports graceful restart is asked to keep the routes after the connection breaks. */
 const restartSeconds = 120;
 const broken = 'the router has closed the connection';
 /**
@@ -50,7 +50,10 @@ export interface SessionOptions {
   readonly peer: BgpPeer;
   readonly asn: number;
   readonly routerId: string;
-  /** This node's next-hop address for each family. Addresses of a family without one are not announced. */
+  /**
+   * This node's next-hop address for each family. A family is announced only if it has one and the router supports that
+   * family.
+   */
   readonly nextHops: ReadonlyMap<IpFamily, string>;
   readonly connect: () => Socket;
   onState(state: SessionState): void;

@@ -24,17 +24,20 @@ export interface Question {
   /** The protocol in lowercase. */
   readonly protocol: string;
   /**
-   * Returns the host firewall status of a node on the path, or why it is unknown. If absent, firewalls are not
-   * considered.
+   * Returns the host firewall status of a node on the path, a string that says why it is unknown, or undefined to skip
+   * the node. If this function is absent, firewalls are not considered.
    */
   readonly firewallOf?: (node: string) => FirewallStatus | string | undefined;
 }
 
 export interface Explanation {
   readonly lines: readonly string[];
-  /** Whether the packet reaches at least one backend. */
+  /**
+   * Whether the packet reaches the target or, for a Service, at least one of the backends that were examined. It is
+   * always true for an ExternalName Service.
+   */
   readonly reaches: boolean;
-  /** Set if a host firewall on the path could not be read, or has rules that may drop the packet. */
+  /** Set if the status of a host firewall on the path is unknown, or if that firewall may drop the packet. */
   readonly isUncertain?: true;
 }
 

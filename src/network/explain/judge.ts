@@ -19,7 +19,7 @@ export interface Packet {
   readonly to: End;
   /** The protocol in lowercase. */
   readonly protocol: string;
-  /** Undefined if the port is unspecified. */
+  /** The destination port; undefined if it is unspecified. */
   readonly port: number | undefined;
 }
 
@@ -36,7 +36,7 @@ export interface Verdict {
    */
   readonly policies: readonly Policy[];
   readonly allowed: boolean;
-  /** The rule that allows the packet, numbered from 1. */
+  /** The first rule that allows the packet, numbered from 1. Absent if the packet is denied or needs no rule. */
   readonly by?: { readonly policy: Policy; readonly rule: number };
 }
 

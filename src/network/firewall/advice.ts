@@ -1,4 +1,4 @@
-/** Advice for the administrator about host firewalls. Pure. */
+/** Finds the host firewalls that block pod traffic, and builds advice about them for the administrator. Pure. */
 import type { Firewall, FirewallStatus } from './types.ts';
 
 /** Returns the firewalls that drop by default and lack Trimast's rules, in an IP family that the pods use. */
@@ -7,7 +7,10 @@ export function closedToPods({ firewalls, ranges }: FirewallStatus): Firewall[] 
   return firewalls.filter(({ closed, family }) => closed.length > 0 && families.some((it) => it === (family ?? it)));
 }
 
-/** Whether the firewall drops forwarded packets by default and has no administrator rules that might accept them. */
+/**
+ * Whether the firewall drops forwarded packets by default and has no rules, neither Trimast's nor the host's own, that
+ * might accept them.
+ */
 export function dropsAllForwarded({ closed, hasOwnRules }: Firewall): boolean {
   return closed.includes('forward') && !hasOwnRules;
 }

@@ -1,5 +1,6 @@
 /**
- * Detects the firewalls of this network namespace from the rules loaded in the kernel, not from the installed packages.
+ * Detects the firewalls of this network namespace, inspects them, and removes Trimast's rules from them. Detection goes
+ * by the rules loaded in the kernel, not by the installed packages.
  */
 import { readFile } from 'node:fs/promises';
 import { isMissingTool, runTool } from '../../lib/process/run-tool.ts';
@@ -44,8 +45,8 @@ export async function inspectFirewalls(backends?: readonly FirewallBackend[]): P
 }
 
 /**
- * Removes all rules that an agent added. Returns the error messages; a failure in one firewall does not stop the
- * cleanup of the others.
+ * Removes the rules that an agent added to the host's firewalls. Returns the error messages; a failure in one firewall
+ * does not stop the cleanup of the others.
  */
 export async function removeFirewallRules(): Promise<string[]> {
   const problems: string[] = [];
@@ -55,7 +56,10 @@ export async function removeFirewallRules(): Promise<string[]> {
   return problems;
 }
 
-/** An administrator's own nftables ruleset is reported, never edited. */
+/**
+ * Returns a read-only backend for any other nftables table, such as an administrator's own. The table is reported if a
+ * chain drops by default, and is never edited.
+ */
 function handWritten(name: string, family: 'ip' | 'ip6' | 'inet', chains: readonly Chain[]): FirewallBackend {
   const drops = (hook: Hook) => chains.some((chain) => chain.hook === hook && chain.policy === 'drop');
   const filters = (['input', 'forward', 'output'] as const).filter(drops);

@@ -1,6 +1,6 @@
 /**
  * Rules for pods in firewalld, which owns its nftables table: two permanent policies that run after the zones' rules
- * and before their default verdict. They survive reloads, so `firewall-cmd` runs only when the wanted rules change.
+ * and before their default verdict. They survive reloads, so they do not have to be applied again after one.
  */
 
 import { rm } from 'node:fs/promises';

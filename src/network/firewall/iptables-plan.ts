@@ -1,15 +1,16 @@
 /**
  * Rules for pods in the iptables filter table, which Docker and ufw use. Pure.
  *
- * An accept in another table cannot override a drop, so the rules must be in the chain that drops. They go directly
- * before its default verdict: a rule by which the administrator drops specific pod traffic still applies.
+ * An accept in another table cannot override a drop, so each built-in chain that drops by default gets a jump to a
+ * Trimast chain. The jump goes directly before the default verdict, so that a rule by which the administrator drops
+ * specific pod traffic still applies.
  */
 import type { Firewall, Hook, PodTraffic } from './types.ts';
 
 const hooks: readonly Hook[] = ['input', 'forward', 'output'];
 const builtIn = (hook: Hook) => hook.toUpperCase();
 const ownChain = (hook: Hook) => `TRIMAST-${builtIn(hook)}`;
-/** The kernel's limit on nested jumps. */
+/** Limits how many nested jumps are followed. nftables has the same limit. */
 const maxJumpDepth = 16;
 
 /** The chains of a filter table by name. Rules omit `-A CHAIN` and comments. */
@@ -102,7 +103,10 @@ function defaultVerdictAt(table: FilterTable, rules: readonly string[]): number 
   return position;
 }
 
-/** Whether the rule drops or rejects every packet, directly or through the chain that it jumps to. */
+/**
+ * Whether the rule has no conditions and leads to a catch-all DROP or REJECT, directly or through the chains that it
+ * jumps to.
+ */
 function dropsAll(table: FilterTable, rule: string, depth = 0): boolean {
   const [, target] = /^-[jg] (\S+)/.exec(rule) ?? [];
   if (target === undefined || depth > maxJumpDepth) return false;

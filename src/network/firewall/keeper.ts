@@ -72,7 +72,10 @@ export class FirewallKeeper {
     this.#cancelTimer = this.#options.clock.setTimer(ranges === this.#ranges ? pollMs : 0, () => void this.#poll());
   }
 
-  /** Applies the rules to every detected firewall. Returns a warning, or an empty string if there is no problem. */
+  /**
+   * Applies the rules to each detected firewall that Trimast can edit, or removes them in the mode `never`. Returns a
+   * warning, or an empty string if there is no problem.
+   */
   async #apply(ranges: readonly string[]): Promise<string> {
     const { mode, ports, dns } = this.#options;
     const backends = await detectBackends();
@@ -90,7 +93,10 @@ export class FirewallKeeper {
     return (warnings.length > 0 ? warnings : problems).join('; ');
   }
 
-  /** Applies the rules to one backend. Returns the error message if that fails. */
+  /**
+   * Applies the rules to one backend, and returns the error message if that fails. For a slow backend, it may return
+   * the cached result instead.
+   */
   async #allow(backend: FirewallBackend, traffic: PodTraffic): Promise<string | undefined> {
     const key = backend.fingerprint === undefined ? undefined : `${backend.fingerprint} ${traffic.ranges}`;
     const last = this.#slowCall;

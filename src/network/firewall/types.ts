@@ -24,16 +24,24 @@ export interface Firewall {
   readonly filters: readonly Hook[];
   /** The hooks in `filters` that lack Trimast's rules for pods. */
   readonly closed: readonly Hook[];
-  /** Whether the administrator's own rules might accept forwarded pod traffic. They are not evaluated. */
+  /**
+   * Whether rules that are not Trimast's, such as the administrator's or Docker's, might accept forwarded pod traffic.
+   * They are not evaluated.
+   */
   readonly hasOwnRules: boolean;
 }
 
 /** The agent's response at `/firewall`. */
 export interface FirewallStatus {
   readonly firewalls: readonly Firewall[];
-  /** The pod ranges that must pass. Empty where another CNI plugin runs the pod network. */
+  /**
+   * The pod ranges that must pass. Empty until the agent knows them, and where another CNI plugin runs the pod network.
+   */
   readonly ranges: readonly string[];
-  /** Why the agent has not added its rules. */
+  /**
+   * The errors of the agent's last attempt to update the firewalls or, in the mode `never`, advice on how to enable
+   * updates.
+   */
   readonly problem?: string | undefined;
 }
 

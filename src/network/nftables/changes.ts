@@ -59,8 +59,9 @@ function isRemade(from: Table, to: Table): boolean {
 }
 
 /**
- * Returns the commands that make the kernel's table equal to `to`, whatever it contains. Dynamic sets whose declaration
- * is unchanged keep their elements. If `present` is undefined, the table is deleted and recreated.
+ * Returns the commands that rebuild the kernel's table as `to`, given the chains and sets that are `present`. A dynamic
+ * set keeps its elements if its kind, key type and timeout are unchanged. If `present` is undefined, the table is
+ * deleted and recreated.
  */
 export function replace(to: Table, present: PresentTable | undefined): string[] {
   if (!present) return [...script.deleteTable(to), script.addTable(to), ...everything(to, new Set())];
@@ -149,7 +150,10 @@ function sameRules(a: Chain, b: Chain): boolean {
   return a.rules === b.rules || (a.rules.length === b.rules.length && a.rules.every((rule, i) => rule === b.rules[i]));
 }
 
-/** Whether the kernel has every chain and set of the table, and no other. */
+/**
+ * Whether the kernel has exactly the table's chains, with their hooks, and its sets. Rules and elements are not
+ * compared.
+ */
 export function isComplete(table: Table, present: PresentTable): boolean {
   if (present.chains.size !== table.chains.size || present.sets.size !== table.sets.size) return false;
   for (const [name, { hook }] of table.chains)

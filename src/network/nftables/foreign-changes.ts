@@ -16,7 +16,10 @@ export class ForeignChanges {
     this.#ownProgram = ownProgram;
   }
 
-  /** Returns a finding when a foreign transaction ends or events were lost. Tables are named as `family name`. */
+  /**
+   * Returns a finding when another program's transaction that changed a table ends, or when events were lost. Tables
+   * are named as `family name`.
+   */
   line(line: string): Finding | undefined {
     const event = eventPattern.exec(line);
     if (event) {

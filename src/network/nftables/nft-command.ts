@@ -1,6 +1,7 @@
 /**
- * Runs the `nft` program through a symlink with Trimast's own name. The kernel reports the name of the program that
- * changed the rules, so this distinguishes Trimast's changes from those of others.
+ * Runs nftables commands under Trimast's own program name: the `nft` program through a symlink or, for some small
+ * scripts, the in-process library. The kernel reports the name of the program that changed the rules, so this
+ * distinguishes Trimast's changes from those of others.
  */
 import { spawn } from 'node:child_process';
 import { access, constants, mkdir, rm, symlink } from 'node:fs/promises';
@@ -82,7 +83,10 @@ export async function createNftCommand(directory: string): Promise<NftCommand> {
   };
 }
 
-/** Drops a spurious error that nft 1.0 prints for a map with ports of any protocol, although it accepts the map. */
+/**
+ * Shortens nft's error output. It also drops a spurious error that nft 1.0 prints for a map with ports of any protocol,
+ * although it accepts the map.
+ */
 function withoutNoise(error: string): string {
   const lines = error
     .split('\n')

@@ -3,7 +3,8 @@
  * repairs changes by other programs. There is one instance per network namespace. A table's owner passes the complete
  * table to {@link Nftables.set}.
  *
- * The rules remain when the process exits. The next process takes them over atomically, so no rule is ever missing.
+ * The rules remain when the process exits. The next process replaces each table's contents in one transaction, so the
+ * restart leaves no gap.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -22,7 +23,7 @@ const lastRetryMs = 30_000;
  */
 const repairPauseMs = 500;
 const monitorPauseMs = 1_000;
-/** The interval of the periodic check that catches changes that the monitor missed. */
+/** The interval of the periodic check for missing or extra chains and sets, in case the monitor missed a change. */
 const checkIntervalMs = 60_000;
 
 export interface NftablesOptions {
@@ -31,7 +32,7 @@ export interface NftablesOptions {
   readonly logger: Logger;
   /** Called after a change by another program was repaired. */
   onRepaired?(table: string): void;
-  /** Called when the kernel rejects a change, which is then retried. */
+  /** Called when an attempt to update a table fails. The update is then retried. */
   onFailed?(table: string): void;
 }
 
@@ -40,7 +41,7 @@ interface Kept {
   /** The table in the kernel; undefined if unknown. */
   applied: Table | undefined;
   dirty: boolean;
-  /** The number of changes by other programs. */
+  /** Counts the detected changes by other programs, so that an update can tell whether one happened while it ran. */
   disturbances: number;
   repairing: boolean;
   notBeforeMs: number;
@@ -85,7 +86,10 @@ export class Nftables {
     return done;
   }
 
-  /** Dry-runs the table under another name. Returns the kernel's reason for rejecting it, or undefined. */
+  /**
+   * Dry-runs the table under another name. Returns the error message if that fails. Returns undefined if it succeeds,
+   * or if the command has no `check`.
+   */
   async check(table: Table): Promise<string | undefined> {
     const lines = replace({ ...table, name: `${table.name}-check` }, undefined);
     try {
@@ -164,7 +168,8 @@ export class Nftables {
       }
       for (const resolve of waiting) resolve();
     } catch (error) {
-      // A diff most likely fails because the table changed underneath it, so retry immediately with the full table.
+      // Retry immediately with the full table if a diff failed, most likely because the table changed underneath it, or
+      // if a newer state is waiting.
       const again = applied !== undefined || kept.wanted !== wanted;
       kept.applied = undefined;
       kept.dirty = true;

@@ -1,7 +1,7 @@
 /**
  * Decides which scripts may run through the in-process library, which can crash the agent on a rule that it cannot
- * handle. Element changes are safe, and so is a line that differs only in its numbers from one that the `nft` program
- * has applied. No I/O.
+ * handle. Element changes count as safe, and so does a line that differs only in its numbers from one that the `nft`
+ * program has applied. No I/O.
  */
 
 /** Longer scripts would block the event loop for too long. */

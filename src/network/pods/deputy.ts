@@ -9,9 +9,9 @@ import { isIPv6Range } from '../range.ts';
 import type { Route } from './plan.ts';
 
 /**
- * Returns one route per DNS address, through the first ready node in `others` that has a route of its IP family.
- * `others` are the other nodes in name order, starting after this one and wrapping around, each with the routes to its
- * pods.
+ * Returns a route for each DNS address, through the first ready node in `others` that has a route of its IP family. An
+ * address without such a node gets no route. `others` are the other nodes in name order, starting after this one and
+ * wrapping around, each with the routes to its pods.
  */
 export function deputyRoutes(
   dns: readonly string[],

@@ -1,7 +1,7 @@
 /**
- * Plans one node's pod network: CNI addresses for its own pods, and a route to each other node's pods. The route is
- * direct if the nodes share a link, and otherwise uses a VXLAN tunnel. With encryption, all routes use the WireGuard
- * device. Pure.
+ * Plans one node's pod network: CNI addresses for its own pods, and routes to the other nodes' pods. A route is direct
+ * or uses a VXLAN tunnel, as {@link Overlay} describes. With encryption, the routes to other nodes use the WireGuard
+ * device instead. Pure.
  *
  * The tunnel is a single device without a fixed peer: each route names its remote end (`encap`). Each node's end has
  * the first address of its range and a MAC address derived from its name, so no address learning is needed.
@@ -27,8 +27,9 @@ const minMtu = 1_280;
 const defaultMtu = 1_500;
 
 /**
- * `auto` tunnels only to nodes that share no link or no IP family with this one. `always` is for networks that drop
- * packets with unknown addresses. `never` relies on the network to route pod addresses.
+ * `auto` tunnels only to nodes that share no link with this one, or that have no address in the IP family of their pod
+ * range. `always` is for networks that drop packets with unknown addresses. `never` relies on the network to route pod
+ * addresses.
  */
 export type Overlay = 'auto' | 'always' | 'never';
 
@@ -53,7 +54,7 @@ export interface PodNetworkInput {
 /** The fields of an `ip route` entry that Trimast manages. */
 export interface Route {
   readonly destination: string;
-  /** The next hop, or {@link nowhere}. */
+  /** The next hop, or {@link nowhere}. Empty in a parsed route that has no gateway. */
   readonly gateway: string;
   /** The address of the remote node, if packets go through the tunnel. */
   readonly tunnelTo?: string;
@@ -81,7 +82,7 @@ export interface PodNetworkPlan {
   readonly routes: readonly Route[];
   readonly neighbours: readonly Neighbour[];
   readonly tunnel: Tunnel | undefined;
-  /** Nodes that cannot be reached, and why. */
+  /** One message for each pod range of another node that gets no route, with the reason. */
   readonly problems: readonly string[];
 }
 
@@ -96,7 +97,7 @@ export function planPodNetwork(input: PodNetworkInput): PodNetworkPlan | undefin
   const problems: string[] = [];
   const underlays = new Set<'ipv4' | 'ipv6'>();
   const others: { node: Node; routes: Route[] }[] = [];
-  // Start after this node and wrap around, so that each node falls back to a different node for DNS.
+  // Start after this node and wrap around, so that the nodes do not all fall back to the same node for DNS.
   const place = nodes.indexOf(own!);
   for (const node of [...nodes.slice(place + 1), ...nodes.slice(0, place)]) {
     const first = routes.length;

@@ -1,6 +1,7 @@
 /**
  * Keeps this node's policy rules in sync with the view. The previous process's rules stay until the first sync with a
- * master, because the view cached on disk may lack the newest pods, which must not lose their rules.
+ * master, because the view cached on disk may lack the newest pods, which must not lose their rules. They are replaced
+ * earlier if `firstSyncMs` passes or a new pod needs its rules.
  */
 import type { NetworkPolicy } from '../../api/generated/types/networking-v1.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -26,7 +27,7 @@ export interface PolicyEnforcerOptions {
   readonly dns: readonly string[];
   /** Resolves after the first full sync with a master. */
   readonly live: Promise<void>;
-  /** Called with the latency of each change that reaches the kernel. */
+  /** Called after each sync with the time from the start of planning until the kernel had the rules. */
   onSync?(ms: number): void;
   readonly onProblem?: OnProblem;
   readonly clock: Clock;
@@ -41,7 +42,7 @@ export class PolicyEnforcer {
   readonly #stops: (() => void)[] = [];
   #begun = false;
   #scheduled: Promise<void> | undefined;
-  /** Milliseconds that the last change took to reach the kernel. */
+  /** The duration of the last completed sync, from the start of planning until the kernel had the rules. */
   lastSyncMs = 0;
 
   constructor(options: PolicyEnforcerOptions) {

@@ -46,7 +46,10 @@ interface CompiledPolicy {
 /** Why the kernel refuses a policy's rules, if it does. */
 type RefusalOf = (policy: NetworkPolicy) => string | undefined;
 
-/** The empty chain for a policy that cannot be loaded. The policy still isolates its pods, and allows nothing. */
+/**
+ * The empty chain for a policy that cannot be loaded or is left out of a dry run. The policy still isolates its pods,
+ * and allows nothing.
+ */
 const closed: Chain = { rules: [] };
 
 const directions: readonly Direction[] = ['ingress', 'egress'];
@@ -101,7 +104,7 @@ export class PolicyPlanner {
     return this.#policies.size;
   }
 
-  /** The problems of the policies whose rules the last plan could not load. */
+  /** One problem for each policy that selects a local pod and whose rules the last plan had to leave out. */
   get problems(): Iterable<Problem> {
     return this.#problems.values();
   }
@@ -190,7 +193,7 @@ export class PolicyPlanner {
     return { family: 'inet', name: policyTableName, chains, sets };
   }
 
-  /** Pods of this node that some policy selects. */
+  /** Pods of this node that some policy selects, except host-network pods. */
   *#subjects(): Generator<PolicyPod> {
     for (const pod of this.#pods.values()) {
       if (pod.node !== this.#nodeName || pod.hostNetwork) continue;
@@ -238,7 +241,7 @@ export class PolicyPlanner {
     }
   }
 
-  /** Returns a set for every port name that a policy mentions, even if no pod has that port. */
+  /** Returns a set for every port name and protocol that a policy mentions, even if no pod has that port. */
   #namedPorts(): Map<string, Map<string, string>> {
     const all = new Map<string, Map<string, string>>();
     for (const { policy } of this.#policies.values())

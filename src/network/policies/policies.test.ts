@@ -31,7 +31,7 @@ function planner(...changes: NetworkChange[]): PolicyPlanner {
   return made;
 }
 
-/** Returns the rules of the policy chains, with hashes in set names masked. */
+/** Returns the rules of the per-policy chains, with the hashes in set names masked. */
 const policyRules = (...changes: NetworkChange[]) =>
   [...planner(...changes).plan().chains]
     .filter(([name]) => name.includes('-of-'))

@@ -21,8 +21,8 @@ const families = [
 ] as const;
 
 /**
- * Limits for one direction of one policy. The rule count is peers times ports, and the kernel's load time is quadratic
- * in the number of sets.
+ * Limits for one direction of one policy. The rule count can reach peers times ports, and the kernel's load time is
+ * quadratic in the number of sets.
  */
 const maxRules = 50_000;
 const maxSets = 10_000;
@@ -59,7 +59,10 @@ export function selectionSet(key: string): string {
   return `pods-${shortHash(key)}`;
 }
 
-/** Returns the name of the set that holds the address, protocol and number of every pod port with this name. */
+/**
+ * Returns the name, without the `-4` or `-6` suffix, of the set that holds the address, protocol and number of every
+ * pod port with this name and protocol.
+ */
 export function namedPortSet(name: string, protocol: string): string {
   return `port-${shortHash(`${name}/${protocol}`)}`;
 }
@@ -108,7 +111,7 @@ function portMatches(ports: readonly PortMatch[]): Match[] {
   return matches;
 }
 
-/** Merges ranges that touch or overlap, which an nftables set would reject. */
+/** Merges ranges that touch or overlap. An nftables set would reject overlapping ones. */
 function merged(ranges: readonly [number, number][]): [number, number][] {
   const result: [number, number][] = [];
   for (const [first, last] of [...ranges].sort(([a], [b]) => a - b)) {

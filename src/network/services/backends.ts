@@ -30,13 +30,13 @@ interface Candidate extends Backend {
 }
 
 export interface Backends {
-  /** The endpoints for the traffic policy Cluster. */
+  /** The endpoints for the traffic policy Cluster, after topology hints are applied. */
   readonly cluster: readonly Backend[];
   /** The endpoints on this node, for the traffic policy Local. */
   readonly local: readonly Backend[];
   /**
-   * Whether any node has a usable endpoint. If so, local-only traffic without a local endpoint is dropped instead of
-   * rejected.
+   * Whether any node has a usable endpoint: a ready one, or a terminating one that still serves. If so, local-only
+   * traffic without a local endpoint is dropped instead of rejected.
    */
   readonly anywhere: boolean;
   /** The number of ready endpoints on this node, as reported to health checks. */

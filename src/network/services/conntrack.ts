@@ -1,7 +1,7 @@
 /**
- * Deletes the conntrack entries of UDP flows to removed endpoints. The kernel applies NAT rules only to a flow's first
- * packet, and UDP flows are never closed, so an active flow would keep going to the removed endpoint. One listing of
- * the table serves all Services, and usually finds nothing.
+ * Deletes the conntrack entries of stale UDP flows: those to removed endpoints, and those that began while a Service
+ * had no endpoints. The kernel applies NAT rules only to a flow's first packet, and UDP flows are never closed, so an
+ * active flow would keep its old destination. One listing per IP family serves all Services, and usually finds nothing.
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -32,8 +32,8 @@ export function conntrackCommands(listing: string, flows: readonly StaleFlows[])
     const [, address, port, end, endPort] = listed.exec(line) ?? [];
     const front = byFront.get(`${address} ${port}`) ?? byFront.get(port ?? '');
     if (!address || !port || !end || !endPort || !front || front.kept.has(`${end} . ${endPort}`)) continue;
-    // Skips a node port flow without NAT, which belongs to a host program on the same port. Such a flow is stale only
-    // if the node port had no endpoints when the flow began.
+    // Skips a node port flow without NAT, which may belong to a host program on the same port. Such a flow counts as
+    // stale only if the node port had no endpoints, or its previous state is unknown.
     if (front.isNodePort && end === address && endPort === port && !front.wasEmpty) continue;
     const family = address.includes(':') ? 'ipv6' : 'ipv4';
     const args = ['-D', '-f', family, '-p', 'udp', '--orig-dst', address, '--orig-port-dst', port];
@@ -47,7 +47,7 @@ export function conntrackCommands(listing: string, flows: readonly StaleFlows[])
 
 let reportedMissing = false;
 
-/** Never throws. An entry that is not deleted expires in the kernel later. */
+/** Logs failures and never throws. An entry that is not deleted expires once its flow is idle. */
 export async function forgetStaleFlows(flows: readonly StaleFlows[], logger: Logger): Promise<void> {
   for (const family of new Set(flows.map((flow) => flow.family))) {
     const listing = await conntrack(['-L', '-f', family, '-p', 'udp'], logger);

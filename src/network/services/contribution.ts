@@ -39,10 +39,11 @@ export interface Subject {
   /** The keys of the addresses, ports and node ports (fronts) that an older Service already claims. */
   readonly lost: ReadonlySet<string>;
   readonly before: Contribution | undefined;
-  /** The Service addresses that this node's DNS server handles directly. */
+  /** The Service addresses that this node's DNS server handles directly. They get no rules. */
   readonly ownDns: ReadonlySet<string>;
   /**
-   * The maximum number of sets that the Service may own. The kernel looks up a set by scanning all sets of the table.
+   * The maximum number of session affinity sets that the Service may own. The kernel looks up a set by scanning all
+   * sets of the table.
    */
   readonly maxSets: number;
   /** The Service's ports that this node serves on its own addresses. */
@@ -67,8 +68,8 @@ export function contribution(subject: Subject): Contribution {
 }
 
 /**
- * The contribution of a Service whose rules cannot be loaded: its cluster IP refuses connections, and its other
- * addresses and node ports forward nothing.
+ * The contribution of a Service that is too large or whose rules the kernel refuses: its cluster IP refuses
+ * connections, and its other addresses and node ports forward nothing.
  */
 export function closedContribution({ service, family, ownDns }: Subject): Contribution {
   if (!isProxied(service)) return nothing;
@@ -138,8 +139,8 @@ class Builder {
   }
 
   /**
-   * Records the valid backends of a UDP address and port. With the external policy Local these are still all endpoints,
-   * because clients inside the cluster reach them all.
+   * Records the valid backends of a UDP address and port. With the external policy Local these still include remote
+   * endpoints, because clients inside the cluster reach them.
    */
   #noteUdp(front: Front, cluster: readonly string[], local: readonly string[]): void {
     const isLocalOnly = front.kind === 'cluster' && this.#subject.service.spec?.internalTrafficPolicy === 'Local';
@@ -181,7 +182,7 @@ class Builder {
   }
 
   /**
-   * Serves a port of the Service on every address of the node, through the node port map. Without endpoints it needs no
+   * Serves a port of the Service on the node's own addresses, through the node port map. Without endpoints it needs no
    * rule: nothing listens there, so the kernel refuses connections.
    */
   #nodeFront(port: Front['port'], cluster: readonly string[], local: readonly string[], backends: Backends): void {
@@ -199,7 +200,7 @@ class Builder {
       rules.push(`jump ${firewall}`);
     }
     // The cluster's virtual IP follows the leader, not the endpoints, so its traffic is forwarded to other nodes if
-    // there is no local endpoint. That loses the client's address but serves the request.
+    // there is no ready local endpoint. That loses the client's address but serves the request.
     const virtual = onNode?.virtualAddress;
     if (usesLocal && backends.localReady === 0 && virtual !== undefined && ofFamily(virtual))
       rules.push(`${ip} daddr ${virtual} goto ${this.#target(front, false, cluster, local, 'virtual')}`);

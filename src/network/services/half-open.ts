@@ -12,7 +12,7 @@ import type { Logger } from '../../lib/logger.ts';
 const run = promisify(execFile);
 const timeoutMs = 10_000;
 const maxOutputBytes = 64 * 2 ** 20;
-/** Above this many former endpoints, all half-open entries are deleted with one command. */
+/** Above this many former endpoints, one command deletes all half-open entries of the IP family and protocol. */
 const maxCommands = 50;
 
 /** The conntrack state of a connection that has seen only the client's first packet. */
@@ -37,7 +37,7 @@ export function formerEndpoints(listing: string, { addresses }: Endpoints): stri
   return [...found];
 }
 
-/** Never throws. An entry that is not deleted expires after two minutes. */
+/** Never throws. By default, the kernel expires a half-open TCP entry after two minutes anyway. */
 export async function forgetHalfOpen(endpoints: readonly Endpoints[], logger: Logger): Promise<void> {
   for (const each of endpoints) {
     const { family, protocol } = each;

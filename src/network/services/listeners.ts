@@ -1,4 +1,4 @@
-/** The ports on which programs of this host listen, from the kernel's socket tables. */
+/** Reads from the kernel's socket tables the ports on which programs of this host listen. */
 import { createReadStream } from 'node:fs';
 import { SocketAddress } from 'node:net';
 import { endianness } from 'node:os';

@@ -1,8 +1,8 @@
 /**
- * Decides which ports of LoadBalancer Services this node serves on its own addresses. The host always has priority: a
- * port on which one of its programs listens, or that a pod has as a hostPort, is never redirected, and is given back if
- * such a user appears later. The kernel sends no notification of new listeners, so they are polled while the masters
- * have granted any port to a Service.
+ * Decides which ports of LoadBalancer Services this node serves on its own addresses. The host has priority: a port on
+ * which one of its programs listens, or that a pod has as a hostPort, is not redirected, and is given back if such a
+ * user appears later. Ports bound only to loopback or the cluster DNS address do not count. The kernel sends no
+ * notification of new listeners, so they are polled while the masters have granted any port to a Service.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
@@ -33,7 +33,9 @@ export interface NodeBalancerOptions {
   readonly ownDns: readonly string[];
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Called when the host's listeners changed the result of {@link NodeBalancer.decide}. */
+  /**
+   * Called when a poll of the host's listeners finds that {@link NodeBalancer.decide} would return a different result.
+   */
   onChange(): void;
   readonly readListeners?: typeof readListeners | undefined;
 }
@@ -47,11 +49,11 @@ export interface NodeBalancerDecision {
 export class NodeBalancer {
   readonly #options: NodeBalancerOptions;
   readonly #grants = new Map<string, Grant>();
-  /** The hostPorts of this node's pods, by pod key. */
+  /** The hostPorts of this node's pods, by pod key. Those bound to loopback are left out. */
   readonly #hostPorts = new Map<string, readonly string[]>();
   /**
-   * For each port that the masters have granted to a Service, when a host program last listened on it. A port without
-   * an entry has not been checked.
+   * For each port that the masters have granted to a Service, when a host program was last seen listening on it, or
+   * -Infinity if never. A port without an entry has not been checked.
    */
   #listenedMs = new Map<string, number>();
   #last: NodeBalancerDecision | undefined;

@@ -41,7 +41,10 @@ export interface StaleFlows {
 export interface Plan {
   readonly tables: readonly Table[];
   readonly staleFlows: readonly StaleFlows[];
-  /** Whether an endpoint was removed. Also true for the first plan, whose previous state is unknown. */
+  /**
+   * Whether an endpoint was removed. Also true for the first plan with a table for an IP family, because the previous
+   * state is unknown.
+   */
   readonly hasLost: boolean;
 }
 
@@ -114,7 +117,7 @@ export class ServicePlanner {
     this.#place = { ...this.#place, suspects };
   }
 
-  /** The problems found by the last plan. */
+  /** The problems of all Services, as of the last plan. */
   get problems(): Iterable<Problem> {
     return [...this.#problems.values()].flat();
   }
@@ -171,7 +174,7 @@ export class ServicePlanner {
     return { service, slices, onNode: this.#onNode.get(key), oversize, refusal };
   }
 
-  /** Returns the endpoint addresses of the last plan. */
+  /** Returns the TCP and SCTP endpoint addresses of the last plan. */
   endpoints(): Endpoints[] {
     return this.#families.flatMap((family) => family.endpoints());
   }
@@ -276,7 +279,9 @@ class FamilyPlanner {
     return stale;
   }
 
-  /** Returns whether endpoints were removed since the last call. */
+  /**
+   * Returns whether endpoints were removed since the last call. Also true the first time that this family has a table.
+   */
   takeLost(): boolean {
     const lost = this.#hasLost && this.#isUsed;
     if (this.#isUsed) this.#hasLost = false;
@@ -293,7 +298,7 @@ class FamilyPlanner {
     });
   }
 
-  /** Returns this family's table, or undefined until a Service of this family has been seen. */
+  /** Returns this family's table, or undefined until a Service has contributed to it. */
   table(ownPods: readonly string[]): Table | undefined {
     this.#isUsed ||= this.#contributions.size > 0;
     if (!this.#isUsed) return undefined;
@@ -330,7 +335,7 @@ class FamilyPlanner {
   }
 }
 
-/** Reuses the previous object for parts with equal content, so that the table diff can skip them by reference. */
+/** Reuses the previous element maps that have equal content, so that the table diff can skip them by reference. */
 function unchangedParts(next: Contribution, before: Contribution | undefined): Contribution {
   if (!before) return next;
   const elements = new Map(next.elements);

@@ -1,4 +1,7 @@
-/** The chains that all Services of a table share, and the nft keywords of each IP family. Pure. */
+/**
+ * Builds the endpoint-picking chains that the Services of a table share, and defines the nft keywords of each IP
+ * family. Pure.
+ */
 import type { Chain } from '../nftables/index.ts';
 import type { IpFamily } from './fronts.ts';
 

@@ -22,10 +22,7 @@ export function sizeProblem({ spec, status }: Service, slices: readonly Endpoint
   return `the Service has more than ${maxElements} combinations of address, port and endpoint; reduce their number`;
 }
 
-/**
- * Returns the problems to report on a Service. `closedBecause`, if set, is why the node has loaded none of the
- * Service's rules.
- */
+/** Returns the problems to report on a Service. `closedBecause`, if set, is why the node forwards nothing to it. */
 export function problemsOf(object: Service, node: string, closedBecause: string | undefined): Problem[] {
   const problems: Problem[] = [];
   if (closedBecause !== undefined) {

@@ -1,7 +1,7 @@
 /**
- * The service proxy. It follows the view and updates the kernel's tables, the health checks and the UDP flows from the
- * planner's output. Changes that arrive during a sync are batched for the next one. Until the view is complete, the
- * previous agent's rules stay untouched.
+ * The service proxy. It follows the view, updates the kernel's tables and the health checks from the planner's output,
+ * and deletes stale conntrack entries. Changes that arrive during a sync are batched for the next one. Until the view
+ * is complete, the previous agent's rules stay untouched.
  */
 import { performance } from 'node:perf_hooks';
 import type { Node, Service } from '../../api/generated/types/core-v1.ts';
@@ -36,13 +36,13 @@ export interface ServiceProxyOptions {
   /** Called with the duration of each successful sync. */
   onSync?(ms: number): void;
   /**
-   * Called after each successful sync, with the ports of LoadBalancer Services that the kernel now serves on the node's
-   * addresses.
+   * Called after each successful sync, with the ports of LoadBalancer Services that the kernel serves on the node's
+   * addresses, and those that a host program or hostPort occupies.
    */
   onPorts?(report: PortReport): void;
   readonly onProblem?: OnProblem;
   readonly clock?: Clock;
-  /** Overrides the cleanup of stale flows, for tests. */
+  /** Overrides the cleanup of stale UDP flows, for tests. */
   readonly forget?: typeof forgetStaleFlows;
   readonly forgetHalfOpen?: typeof forgetHalfOpen;
   readonly readListeners?: typeof readListeners;
@@ -114,12 +114,15 @@ export class ServiceProxy {
     this.#unsubscribe = options.view.subscribe((changes, complete) => this.#take(changes, complete));
   }
 
-  /** The number of syncs, and their last and longest duration in milliseconds. */
+  /** The number of successful syncs, and their last and longest duration in milliseconds. */
   get figures(): SyncFigures {
     return this.#figures;
   }
 
-  /** Resolves once the kernel has applied all changes from the view, or has refused them with no Service at fault. */
+  /**
+   * Resolves once no sync and no search for refused Services is running. The kernel may still have refused the last
+   * table.
+   */
   async settled(): Promise<void> {
     while (this.#running || this.#refusals.searching) await (this.#running ?? this.#refusals.searching);
   }

@@ -6,16 +6,19 @@ import { endpointMap, endpointMapType, masqueradeBit, protocols, sharedChain, wo
 
 export const tableName = 'trimast-services';
 
-/** The priority before DNAT, where packets still have the Service's address. */
+/**
+ * A priority that precedes the DNAT chain of the same hook, so that the firewall chains still see the Service's
+ * address.
+ */
 const beforeNat = -110;
 const destinationNat = -100;
-/** The priority after DNAT. A packet that still has a Service's address has no endpoint. */
+/** The priority after DNAT. A packet that still has a Service's address was not sent to any endpoint. */
 const afterNat = -90;
 const sourceNat = 100;
 
 const noElements: ElementPart = new Map();
 
-/** Builds the table incrementally, so its cost depends only on what changed since the last one. */
+/** Builds the table incrementally: the shared sets are updated only with the contributions that changed. */
 export class TablePlanner {
   readonly #family: IpFamily;
   readonly #base: ReadonlyMap<string, Chain>;

@@ -78,7 +78,7 @@ export class Generator {
     return prng.chance(0.5) ? { protocol, port } : { protocol, port, endPort: prng.integer(port, 65_535) };
   }
 
-  /** Host bits are sometimes set, as in objects that were stored before validation refused them. */
+  /** Returns a random ipBlock. Host bits are sometimes set, because stored objects can have them. */
   #block(): IPBlock {
     const prng = this.#prng;
     const family = this.#family();

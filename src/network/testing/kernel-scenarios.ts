@@ -1,6 +1,7 @@
 /**
- * Runs the Service proxy and the policy enforcer against the kernel, with real packets. Every address is local in the
- * scenario's network namespace, so one socket receives whatever the rules let through. Start it with `unshare --net`.
+ * Runs the Service proxy and the policy enforcer against the kernel, with real packets. Every IPv4 address is local in
+ * the scenario's network namespace, so one socket receives whatever the rules let through. Start this script with
+ * `unshare --net`.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';

@@ -1,5 +1,6 @@
 /**
- * The WireGuard device: the kernel's, or else that of `wireguard-go`. `wg` configures both, and both outlive the agent.
+ * Creates, configures and removes the WireGuard device: the kernel's, or else that of `wireguard-go`. `wg` configures
+ * both, and both outlive the agent.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,7 +16,7 @@ const missingDevice = 'encrypted pod traffic needs a kernel with WireGuard, or t
 /**
  * Creates the device, and returns which implementation provides it.
  *
- * @throws Error if that fails; it names the package to install if one is missing
+ * @throws Error if that fails; it names the package to install if `wg` or a WireGuard implementation is missing
  */
 export async function createDevice(name: string): Promise<'kernel' | 'wireguard-go'> {
   await requireWg();

@@ -23,7 +23,7 @@ export interface GuardInput {
   readonly ownRanges: readonly string[];
   /** All pod and Service ranges, without overlaps. */
   readonly protectedRanges: readonly string[];
-  /** The other nodes' own addresses. */
+  /** The other nodes' host addresses. */
   readonly nodeAddresses: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** The settings, names and numbers of encrypted pod traffic. Pure. */
+/** The settings of pod traffic encryption, and its constants, such as the port, annotations and device name. Pure. */
 import { createHash } from 'node:crypto';
 import { allPodCidrs } from '../range.ts';
 
@@ -13,7 +13,7 @@ export interface EncryptionSettings {
   readonly clusterRanges: string[];
 }
 
-/** Not WireGuard's usual port, which the host's own VPN may use. */
+/** The UDP port of every node's device. It differs from WireGuard's usual port, which the host's own VPN may use. */
 export const wireguardPort = 51_884;
 /** The size of the IPv6, UDP and WireGuard headers. */
 export const wireguardOverheadBytes = 80;

@@ -16,7 +16,7 @@ const zeroKey = `${'A'.repeat(43)}=`;
 export interface Peer {
   readonly publicKey: string;
   readonly endpoint: string;
-  /** Sorted. */
+  /** The peer's pod ranges, host addresses and other CIDRs that are routed to it, sorted. */
   readonly allowedIps: readonly string[];
 }
 
@@ -71,7 +71,9 @@ export function planPeers({ nodeName, nodes, clusterRanges, routes }: PeerInput)
   return { peers, problems };
 }
 
-/** Returns the node's public key, or undefined if the node has published none or a malformed one. */
+/**
+ * Returns the node's public key, or undefined if the node has published none, or one that is malformed or all zeros.
+ */
 export function publicKeyOf(node: Node | undefined): string | undefined {
   const key = node?.metadata?.annotations?.[publicKeyAnnotation];
   return key !== undefined && keyPattern.test(key) && key !== zeroKey ? key : undefined;
@@ -99,8 +101,8 @@ export function hostRange(address: string): string {
 }
 
 /**
- * Returns one address per family, in the kernel's notation. Excludes pod and Service addresses, which a node must not
- * claim.
+ * Returns at most one internal address per family, in the kernel's notation. Excludes pod and Service addresses, which
+ * a node must not claim.
  */
 function hostAddresses(node: Node, reserved: readonly string[]): string[] {
   const usable = internalAddresses(node).filter(

@@ -2,7 +2,7 @@
 import { wireguardPort } from './names.ts';
 import type { Peer } from './peers.ts';
 
-/** Keeps a command far below the kernel's limit on arguments. */
+/** Keeps a command with typical peers far below the kernel's limit on arguments. */
 const maxPeersPerCommand = 200;
 
 export interface DeviceState {
@@ -32,8 +32,8 @@ export function parseDump(text: string): DeviceState {
 }
 
 /**
- * Returns the arguments of each `wg set` command. An unchanged peer is not touched unless this node's key changed, so
- * its session continues.
+ * Returns the arguments of each `wg set` command. An unchanged peer keeps its session, because it is not touched unless
+ * this node's key changed.
  */
 export function deviceCommands(present: DeviceState, wanted: WantedDevice): string[][] {
   const isNewKey = present.publicKey !== wanted.publicKey;

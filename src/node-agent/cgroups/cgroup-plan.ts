@@ -40,7 +40,7 @@ export function podCgroup(parent: string, pod: WantedPod): string {
   return `${above}/${POD_PREFIX}${pod.metadata.uid}`;
 }
 
-/** Returns the pod UID in a cgroup directory's name, or undefined if the directory is not a pod's. */
+/** Returns the pod UID in a cgroup directory's name, or undefined if the name lacks the pod prefix. */
 export function podOfCgroup(folderName: string): string | undefined {
   return folderName.startsWith(POD_PREFIX) ? folderName.slice(POD_PREFIX.length) : undefined;
 }

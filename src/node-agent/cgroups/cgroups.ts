@@ -26,19 +26,26 @@ export interface PodCgroups {
   parentOf(pod: WantedPod): string;
   /** Creates the pod's cgroup and sets its limits from the pod's allocated resources. @throws Error */
   apply(pod: WantedPod): Promise<void>;
-  /** Like {@link apply}, but only raises limits. A later `apply` lowers them. @throws Error */
+  /**
+   * Like {@link apply}, but keeps the larger of each previous and new limit. A later `apply` lowers them. After an
+   * agent restart, only the previous memory limit is known. @throws Error
+   */
   widen(pod: WantedPod): Promise<void>;
   /** Kills the remaining processes in the pod's cgroup and removes it. @throws Error when it cannot be removed yet. */
   remove(podUid: string): Promise<void>;
   /** Returns the UIDs of the pods that have a cgroup. */
   list(): Promise<string[]>;
   /**
-   * Returns the usage of the pod, or of one of its containers or its sandbox. Undefined if the cgroup does not exist.
+   * Returns the usage of the pod, or of one of its containers or its sandbox. Undefined if the cgroup or one of its
+   * required files does not exist.
    */
   usage(pod: WantedPod, containerId?: string): Promise<CgroupUsage | undefined>;
   /** Returns the pod's number of processes and threads, and their limit. Undefined if it has no limit or no cgroup. */
   processes(pod: WantedPod): Promise<{ readonly current: number; readonly limit: number } | undefined>;
-  /** Returns the kernel's memory limit for the pod or one of its containers. Undefined means unlimited. */
+  /**
+   * Returns the kernel's memory limit for the pod or one of its containers. Undefined if there is no limit or it cannot
+   * be read.
+   */
   memoryLimit(pod: WantedPod, containerId?: string): Promise<number | undefined>;
   /** Returns the cgroup directory under which all processes of the pod are listed. */
   folderOf(pod: WantedPod): string;
@@ -49,7 +56,7 @@ export interface PodCgroups {
 export interface CgroupsOptions {
   /** The parent cgroup of all pods on this node. Begins with a slash. */
   readonly parent: string;
-  /** The maximum number of processes per pod. */
+  /** The maximum number of processes and threads per pod, or 0 for no limit. */
   readonly podPidsLimit: number;
   readonly nodeCpuMilli: number;
   readonly hugePages?: readonly HugePagePool[];
@@ -187,7 +194,7 @@ class Cgroups implements PodCgroups {
   }
 
   /**
-   * Sets the pod's huge page limits. A pod that is already running and requests no huge pages is skipped, because an
+   * Sets the pod's huge page limits. A pod that already has a cgroup and requests no huge pages is skipped, because an
    * agent version without these limits may have let it allocate some.
    */
   async #limitHugePages(pod: WantedPod, isNew: boolean): Promise<void> {
@@ -256,7 +263,7 @@ class Cgroups implements PodCgroups {
     if (await exists(join(this.#root, folder))) await this.#delegate(join(this.#root, folder));
   }
 
-  /** Enables the controllers for the child cgroups of `path`. */
+  /** Enables those of `V2_CONTROLLERS` that are available, for the child cgroups of `path`. */
   async #delegate(path: string): Promise<void> {
     const there = (await readFile(join(path, 'cgroup.controllers'), 'utf8')).trim().split(' ');
     const enabled = V2_CONTROLLERS.filter((name) => there.includes(name)).map((name) => `+${name}`);
@@ -304,7 +311,7 @@ class Cgroups implements PodCgroups {
   }
 }
 
-/** All v1 hierarchies in which the runtime creates directories. */
+/** The v1 hierarchies in which the runtime may create directories. */
 const V1_TREES = [
   'cpu',
   'cpuacct',
@@ -340,7 +347,7 @@ async function write(path: string, value: number | string): Promise<void> {
   try {
     await writeFile(path, String(value), { flag: 'r+' });
   } catch (error) {
-    // The file is missing if the host lacks this controller. The limit is then skipped.
+    // The file is missing if, for example, the host lacks this controller. The limit is then skipped.
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
   }
 }

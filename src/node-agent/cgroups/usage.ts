@@ -30,13 +30,16 @@ export interface DiskTraffic {
   readonly writes: number;
 }
 
-/** Returns undefined if the cgroup does not exist. `root` is the mount point of the cgroup hierarchies. */
+/**
+ * Returns undefined if the cgroup or one of its required files does not exist. `root` is the mount point of the cgroup
+ * hierarchies.
+ */
 export async function readCgroupUsage(root: string, isV2: boolean, folder: string): Promise<CgroupUsage | undefined> {
   try {
     return isV2 ? await readV2(join(root, folder)) : await readV1(root, folder);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    // The cgroup does not exist, or was removed during the read.
+    // The cgroup does not exist, lacks a controller, or was removed during the read.
     if (code === 'ENOENT' || code === 'ENODEV') return undefined;
     throw error;
   }

@@ -13,7 +13,7 @@ import type { WantedPod } from '../pod/types.ts';
 import { exclusiveCount, type PodCpus, pickCpus, pickForPod } from './pick.ts';
 import { type Cpu, readTopology } from './topology.ts';
 
-/** The fields have the same names as in kubelet's configuration. */
+/** Settings of the CPU manager. The fields have the same names as in kubelet's configuration. */
 export interface CpuSettings {
   readonly cpuManagerPolicy?: 'none' | 'static';
   readonly cpuManagerPolicyOptions?: readonly ('full-pcpus-only' | 'strict-cpu-reservation')[];
@@ -42,7 +42,7 @@ export async function createCpuManager(options: CpuManagerOptions): Promise<CpuM
 
 export class CpuManager {
   readonly #topology: readonly Cpu[];
-  /** The CPUs that can be assigned exclusively. */
+  /** The CPUs that can be assigned exclusively, including those already assigned. Empty unless the policy is static. */
   readonly #assignable: readonly Cpu[];
   readonly #file: string;
   readonly #options: NonNullable<CpuSettings['cpuManagerPolicyOptions']>;
@@ -79,7 +79,7 @@ export class CpuManager {
     return this.#assigned.has(podUid);
   }
 
-  /** Returns the container's cpuset, such as `0-3,8`. */
+  /** Returns the container's cpuset, such as `0-3,8`: its exclusive CPUs, or else the shared pool. */
   cpusOf(podUid: string, container: string): string {
     return formatCpuList(this.ofContainer(podUid, container)) || this.#shared;
   }
@@ -142,8 +142,8 @@ export class CpuManager {
   }
 
   /**
-   * Loads the saved assignments. A pod whose CPUs are offline or reserved is skipped, and is assigned new CPUs when its
-   * worker starts.
+   * Loads the saved assignments. A pod is skipped if one of its CPUs is offline, reserved or taken. Under the static
+   * policy it is assigned new CPUs when its worker starts.
    */
   #restore(): void {
     const stored = readKept(this.#file) as { pods?: Record<string, PodCpus> } | undefined;

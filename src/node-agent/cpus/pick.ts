@@ -16,13 +16,14 @@ export function exclusiveCount(pod: WantedPod, { resources }: Container): number
 }
 
 /**
- * Picks exclusive CPUs for each container, or returns undefined if too few are free. Later containers reuse the CPUs of
- * an init container, so a pod takes no more CPUs than the scheduler counts for it.
+ * Picks exclusive CPUs for each container that qualifies, or returns undefined if too few are free. Later containers
+ * reuse the CPUs of an init container that is not a sidecar, so a pod takes no more CPUs than the scheduler counts for
+ * it.
  */
 export function pickForPod(pod: WantedPod, free: readonly Cpu[]): PodCpus | undefined {
   const { initContainers = [], containers } = pod.spec;
   const picked: Record<string, number[]> = {};
-  /** The CPUs of init containers that have finished. */
+  /** The CPUs of earlier init containers, which will have exited, that no long-running container has taken. */
   let reusable: readonly Cpu[] = [];
   let left = free;
   for (const container of [...initContainers, ...containers]) {

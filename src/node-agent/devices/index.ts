@@ -121,8 +121,8 @@ export class NodeDevices implements PodDevices {
   }
 
   /**
-   * Returns the device plugins' capacity and allocatable amounts for the Node's status. Undefined on a node that never
-   * had a device plugin.
+   * Returns the device plugins' capacity and allocatable amounts for the Node's status. Undefined until the device
+   * plugin code has been loaded.
    */
   amounts(): DeviceAmounts | undefined {
     return this.#plugins?.amounts();

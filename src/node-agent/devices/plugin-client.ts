@@ -29,13 +29,13 @@ export class PluginClient {
   readonly #client: grpc.Client;
   /**
    * The descriptor of the socket's directory. Socket paths are limited to 107 bytes, so the client connects through
-   * /proc/self/fd.
+   * `/proc/self/fd`.
    */
   readonly #folder: number;
   readonly #streams = new Set<grpc.ClientReadableStream<object>>();
   #isClosed = false;
 
-  /** @throws Error when the connection is not ready in time */
+  /** @throws Error when the socket's directory cannot be opened, or the connection is not ready in time */
   static async connect(path: string): Promise<PluginClient> {
     const client = new PluginClient(path);
     const error = await new Promise((resolve) => client.#client.waitForReady(Date.now() + CONNECT_TIMEOUT_MS, resolve));

@@ -13,7 +13,9 @@ import { unary, unaryServer } from './unary-server.ts';
 import type { SocketServer } from './unix-listener.ts';
 
 export interface PodResourceSources extends Pick<NodeAccess, 'activePods' | 'exclusiveCpus'> {
-  /** `plugins` and `claims` return undefined until the node first uses a device plugin or DRA, respectively. */
+  /**
+   * `plugins` and `claims` return undefined until the code for device plugins or DRA, respectively, has been loaded.
+   */
   plugins(): DevicePlugins | undefined;
   claims(): DynamicResources | undefined;
 }
@@ -72,7 +74,7 @@ function ofContainer(pod: WantedPod, container: Container, sources: PodResourceS
   };
 }
 
-/** Each device has an entry of its own, because each has its own topology. */
+/** Builds the entry for one device. Devices are not grouped, because each has its own topology. */
 function ofDevice(resourceName: string, id: string, sources: PodResourceSources) {
   const numaNodes = sources.plugins()?.resources.get(resourceName)?.devices.get(id)?.numaNodes ?? [];
   const nodes = numaNodes.map((node) => ({ ID: BigInt(node) }));

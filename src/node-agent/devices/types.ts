@@ -30,22 +30,25 @@ export class DeviceError extends Error {
   }
 }
 
-/** The calls for one pod must not overlap. Each is idempotent, and returns at once for a pod without devices. */
+/**
+ * Gives pods their devices and takes them back. The calls for one pod must not overlap. Each is safe to repeat, and
+ * does nothing for a pod without devices.
+ */
 export interface PodDevices {
   /** Call before each sandbox is created, when no container of the pod runs. @throws DeviceError */
   prepare(pod: WantedPod): Promise<void>;
   /** Call before each container is created. @throws Error when the container would run without a device */
   editsFor(pod: WantedPod, container: Container): Promise<ContainerEdits | undefined>;
   /**
-   * Call when no container of the pod runs or will run again. @throws Error when a driver fails to release the pod's
-   * devices
+   * Call when no container of the pod runs or will run again. @throws Error when a DRA driver is not connected, or
+   * fails to release the pod's devices
    */
   release(podUid: string): Promise<void>;
   /** Whether the pod holds devices. It holds them until {@link release} has succeeded. */
   holds(podUid: string): boolean;
   /** The UIDs of all pods that hold devices. */
   holders(): string[];
-  /** The container's `allocatedResourcesStatus`. */
+  /** Returns the container's `allocatedResourcesStatus`. */
   healthOf(pod: WantedPod, container: Container): ResourceStatus[];
   /** For admission: the number of devices that are healthy or in use, for each resource whose plugin is connected. */
   usable(): Resources;
@@ -69,7 +72,10 @@ export interface NodeAccess {
   /** The pods that are admitted and have not finished. */
   readonly activePods: () => WantedPod[];
   readonly exclusiveCpus?: ExclusiveCpus | undefined;
-  /** Called when a plugin or driver connects or disconnects, a device's health changes, or devices are released. */
+  /**
+   * Called when a plugin or driver connects or disconnects, the list or health of devices changes, or devices are
+   * released.
+   */
   readonly onChange: () => void;
 }
 

@@ -1,4 +1,7 @@
-/** A Unix socket that only root can use. Its gRPC server is loaded when the first client connects. */
+/**
+ * Listens on a Unix socket that only the agent's user can use. Its gRPC server is loaded when the first client
+ * connects.
+ */
 import { chmod, open, rm } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
 import { basename, dirname } from 'node:path';

@@ -1,7 +1,7 @@
 /**
  * Watches for node pressure, and evicts pods one at a time until it is relieved. Under disk pressure, unused images are
- * removed first. After an eviction the manager waits for the pod to terminate, because its resources are freed only
- * then.
+ * removed first. After an eviction the manager normally waits for the pod to terminate, because its resources are freed
+ * only then. It also evicts pods that exceed their own storage limits.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -39,7 +39,7 @@ export interface EvictionOptions extends Omit<EvictionSettings, 'evictionHard'> 
   readonly holdMs?: number;
   readonly signals: () => Promise<readonly Signal[]>;
   readonly pods: () => Iterable<Evictable>;
-  /** Returns undefined if the pod is not running. */
+  /** Returns undefined if the pod's usage cannot be measured, for example because it is not running. */
   readonly usage: (pod: WantedPod) => Promise<PodUsage | undefined>;
   /** Frees unused disk space, and resolves with the number of bytes freed. */
   readonly reclaimDisk: () => Promise<number>;
@@ -59,7 +59,8 @@ export class EvictionManager {
   }
 
   /**
-   * Runs one eviction check, and returns the node's pressure conditions. @throws Error when the signals cannot be read
+   * Runs one eviction check, and returns the node's pressure conditions. @throws Error when reading the signals or a
+   * pod's usage fails, or reclaiming disk space does
    */
   async look(): Promise<Pressure> {
     const { clock } = this.#options;
@@ -121,8 +122,9 @@ export class EvictionManager {
   }
 
   /**
-   * Whether the next eviction must wait for the previously evicted pod to terminate. A hard threshold does not wait for
-   * the grace period of a soft eviction.
+   * Whether the next eviction must wait for the previously evicted pod to terminate. The wait ends
+   * `WAIT_FOR_EVICTED_MS` after that pod's grace period. A hard threshold does not wait for a pod with a grace period
+   * above `NODE_GRACE_MS`.
    */
   #isWaiting({ isSoft }: Crossing): boolean {
     if (!this.#evicted) return false;

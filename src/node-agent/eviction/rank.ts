@@ -1,6 +1,7 @@
 /**
  * Ranks pods for eviction in the order that Kubernetes documents: pods over their request first, then by priority, then
- * by excess usage. Also detects pods that exceed their own storage limits. Pure.
+ * by excess usage. Inodes and PIDs have no requests, so they rank by priority and then usage. Also detects pods that
+ * exceed their own storage limits. Pure.
  */
 import { podRequests } from '../../api/meta/pod-resources.ts';
 import { bytes } from '../pod/qos.ts';

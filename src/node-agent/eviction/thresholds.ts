@@ -80,7 +80,7 @@ export function thresholdOf(text: string, capacity: number): number {
   return text.endsWith('%') ? (capacity * Number(text.slice(0, -1))) / 100 : unitValue(parseQuantity(text));
 }
 
-/** A condition stays set for this long after its cause has cleared, so that it does not flap. */
+/** By default, a condition stays set for this long after its cause has cleared, so that it does not flap. */
 export const DEFAULT_HOLD_MS = 300_000;
 
 /** For each pressure condition, the last time at which one of its thresholds was found crossed. */

@@ -37,7 +37,10 @@ export interface HousekeepingSettings extends LogSettings, EvictionSettings {
   /** Usage of the image file system, in percent, at which collection starts and stops. Default 85 and 80. */
   readonly imageGcHighThresholdPercent?: number;
   readonly imageGcLowThresholdPercent?: number;
-  /** If absent, unused images stay as long as the disk has space. */
+  /**
+   * How long a pulled image may stay unused before it is removed. If absent, unused images stay as long as the disk has
+   * space.
+   */
   readonly imageMaximumGcAgeSeconds?: number;
   /** The log limits per container. Default 10 MiB and 5 files. */
   readonly containerLogMaxBytes?: number;
@@ -134,7 +137,7 @@ export class Housekeeping {
     this.#logs.stop();
   }
 
-  /** The pressure conditions found by the last round. */
+  /** The pressure conditions found by the last successful eviction check. */
   get pressure(): Pressure {
     return this.#pressure;
   }
@@ -196,7 +199,7 @@ export class Housekeeping {
   }
 }
 
-/** Returns the images in use, by the full names and IDs that the runtime knows. */
+/** Returns the full names and IDs of the images that the pods use or will use. */
 export function usedImages(workers: Iterable<Pick<PodWorker, 'seen' | 'pod'>>): Set<string> {
   const used = new Set<string>();
   for (const { seen, pod } of workers) {

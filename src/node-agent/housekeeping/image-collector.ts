@@ -17,7 +17,7 @@ export interface ImageCollectorOptions {
   /** Usage of the image file system, in percent, at which removal starts and stops. */
   readonly highPercent: number;
   readonly lowPercent: number;
-  /** An image that is unused for this long is removed even if the disk has space. */
+  /** A collectable image that is unused for this long is removed even if the disk has space. */
   readonly maxAgeSeconds?: number | undefined;
   /** Whether the agent pulled the image. Other images are kept, because their source may no longer exist. */
   readonly wasPulled: (id: string) => boolean;
@@ -48,7 +48,8 @@ export class ImageCollector {
   }
 
   /**
-   * Lists the images, and removes unused ones that exceed the maximum age, and as many more as the disk usage requires.
+   * Lists the images. Of the unused, collectable ones, removes those that exceed the maximum age, and as many more as
+   * the disk usage requires.
    * @throws RuntimeError
    */
   async look(): Promise<void> {
@@ -63,7 +64,10 @@ export class ImageCollector {
     if (over > 0) await this.#remove(over);
   }
 
-  /** Removes all collectable images that are unused. Resolves with the number of bytes freed. */
+  /**
+   * Removes all collectable images that have been unused for `MIN_AGE_MS`. Resolves with the sum of their sizes in
+   * bytes.
+   */
   async reclaim(): Promise<number> {
     await this.#note();
     return this.#remove(Number.POSITIVE_INFINITY);

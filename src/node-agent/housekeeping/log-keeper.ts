@@ -11,13 +11,13 @@ import type { Runtime } from '../runtime/runtime.ts';
 import type { PodStorage } from '../volumes/pod-storage.ts';
 import { type KeptLogs, type RotationLimits, rotateLog } from './log-rotation.ts';
 
-/** A log that has grown beyond this multiple of its limit since the last check counts as a flood. */
+/** A log that is larger than this multiple of its limit when it is checked counts as a flood. */
 const FLOOD_FACTOR = 2;
 const FLOOD_INTERVAL_MS = 1_000;
 
 export interface LogKeeperOptions {
   readonly limits: RotationLimits;
-  /** The files that log pipelines have not sent yet. */
+  /** Tracks the files that log pipelines have not sent yet. */
   readonly kept: (KeptLogs & { look(): Promise<void> }) | undefined;
   readonly runtime: Runtime;
   readonly storage: PodStorage;

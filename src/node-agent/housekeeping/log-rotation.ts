@@ -66,6 +66,7 @@ export async function rotateLog(
 
 /**
  * Compresses rotated files, and removes the oldest to leave space for two more: the next rotated file and the new log.
+ * Files that `kept` still needs are left alone.
  */
 async function cleanUp(path: string, { maxFiles, maxBytes }: RotationLimits, kept?: KeptLogs): Promise<void> {
   const keep = maxFiles - 2;

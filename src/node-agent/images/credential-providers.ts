@@ -1,7 +1,7 @@
 /**
  * Gets the node's registry credentials from kubelet credential provider plugins (`credentialprovider.kubelet.k8s.io`).
  * A plugin reads a request with the image name on stdin, and writes credentials per registry and a cache duration to
- * stdout. These credentials are available to every pod.
+ * stdout. These credentials are used for the image pulls of every pod.
  */
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';

@@ -1,6 +1,7 @@
 /**
  * Decides which pods may use an image that is already on the node. If an image was pulled with a secret, pods without
- * that secret must authenticate to the registry themselves. Pure; `ImageRecords` stores the inputs.
+ * that secret must authenticate to the registry themselves, unless the verification policy exempts the image. Pure;
+ * `ImageRecords` stores the inputs.
  */
 import { createHash } from 'node:crypto';
 import { normalizeReference } from '../../lib/image-reference.ts';
@@ -34,7 +35,8 @@ const MAX_SECRETS = 500;
 
 /**
  * Whether the pod's access must be verified with the registry. `access` is undefined if no pull of the image from this
- * repository is recorded. `pulled` is true if the agent pulled the image or started to.
+ * repository is recorded. `pulled` is true if the agent pulled the image or started to, and false if it counts as
+ * preloaded.
  */
 export function mustVerify(
   image: string,
@@ -61,7 +63,10 @@ function hasProven({ auth, secret }: Credential, proven: readonly ProvenSecret[]
   );
 }
 
-/** Returns the access record after a successful pull with `credential`, which is undefined for an anonymous pull. */
+/**
+ * Returns the access record after a successful pull with `credential`, which is undefined for an anonymous pull. An
+ * anonymous pull, or one with the node's own credentials, opens the image to every pod.
+ */
 export function withProof(access: ImageAccess | undefined, credential: Credential | undefined): ImageAccess {
   if (!credential?.secret || (access && 'everyPod' in access)) return { everyPod: true };
   const { secret, auth } = credential;

@@ -1,7 +1,7 @@
 /**
  * Records on disk which images the agent has pulled and which pods may use them. An intent is written before each pull,
- * so that an image whose pull outlives the agent is not mistaken for a preloaded one, which every pod may use. Without
- * the file, all images count as preloaded.
+ * so that an image whose pull outlives the agent is not mistaken for a preloaded one, which by default every pod may
+ * use. If the file is missing at startup, all images on the node count as preloaded.
  */
 import type { Clock } from '../../lib/clock.ts';
 import { normalizeReference } from '../../lib/image-reference.ts';
@@ -79,7 +79,10 @@ export class ImageRecords {
     return mustVerify(image, { access, pulled }, credentials, this.#options.settings);
   }
 
-  /** Whether the agent pulled the image. False for a preloaded image, which may not be available from any registry. */
+  /**
+   * Whether a successful pull of the image is recorded. False for a preloaded image, which may not be available from
+   * any registry.
+   */
   wasPulled(id: string): boolean {
     return this.#pulled.has(id);
   }
@@ -98,7 +101,7 @@ export class ImageRecords {
     await this.#keep(image, id, withProof(this.#pulled.get(id)?.access[repository], credential), digest);
   }
 
-  /** Records a pull that used another node's resolution of the name, because the registry did not respond. */
+  /** Records a pull that used `answer`, an earlier resolution of the name, because the registry was unavailable. */
   async adopted(image: string, { id }: FoundImage, answer: RegistryAnswer): Promise<void> {
     await this.#keep(image, id, this.#pulled.get(id)?.access[repositoryOf(image)] ?? answer.access, undefined);
   }

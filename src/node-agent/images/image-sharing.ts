@@ -1,6 +1,6 @@
 /**
  * Starts sharing this node's images with other nodes (src/registry/sharing) as soon as containerd responds. Until then,
- * pulls work without sharing.
+ * pulls work without sharing and without the pull-through cache.
  */
 import { RuntimeService } from '../../gen/runtime/v1/api_pb.ts';
 import { type Blob, ImageSharing, type ImageSharingOptions } from '../../registry/sharing/index.ts';
@@ -41,12 +41,14 @@ export class NodeImages {
     }
   }
 
-  /** Call before containerd pulls an image. */
+  /** Prepares image sharing for a pull. Call it before containerd pulls an image. */
   async beforePull(): Promise<void> {
     await this.#sharing?.prepare();
   }
 
-  /** Runs `pull`. While it runs, containerd is told that the image name resolves to the recorded digest. */
+  /**
+   * Runs `pull`. If sharing has started, containerd is told meanwhile that the image name resolves to the given digest.
+   */
   async during<T>({ name, digest }: RegistryAnswer, pull: () => Promise<T>): Promise<T> {
     if (!this.#sharing) return pull();
     return this.#sharing.during(name, digest, pull);
@@ -66,7 +68,7 @@ export class NodeImages {
     return { answer, isEarlier: earlier !== undefined };
   }
 
-  /** Returns a blob to serve to another node, or undefined if this node does not have it. */
+  /** Returns a blob to serve to another node. Undefined if this node does not offer it, or sharing has not started. */
   async offer(digest: string): Promise<Blob | undefined> {
     return this.#sharing?.offer(digest);
   }
@@ -79,7 +81,7 @@ export class NodeImages {
   }
 }
 
-/** Returns containerd's root directory. @throws Error when containerd does not respond */
+/** Returns containerd's root directory. @throws Error when containerd does not respond or does not report it */
 async function rootOf(socket: string): Promise<string> {
   const runtime = containerdClient(RuntimeService, socket);
   try {

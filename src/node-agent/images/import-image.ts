@@ -24,9 +24,10 @@ const CRI_VISIBLE_POLL_MS = 20;
 
 /**
  * Imports every image of an OCI or Docker archive (gzipped or not) so that pods can use it, and returns the images'
- * names. `names` replaces the names in the archive; allowed only when the archive has one image.
+ * names. `names` replaces the names in the archive.
  *
- * @throws Error when the archive is not readable, an image has no name, or containerd refuses.
+ * @throws Error when the archive is not readable, `names` is given and the archive does not hold exactly one image, an
+ * image has no name, or a call to containerd fails.
  */
 export async function importImage(
   containerdSocket: string,

@@ -1,5 +1,5 @@
 /**
- * Pods pull from the built-in registry with their service account, without pull secrets. The node requests a token
+ * Lets pods pull from the built-in registry with their service account, without pull secrets. The node requests a token
  * whose only audience is that registry, and never sends it to another registry.
  */
 import type { WantedPod } from '../pod/types.ts';

@@ -15,8 +15,8 @@ export interface RegistryAnswer {
 
 /**
  * Whether a pull failed because the registry is unreachable, failing or rate-limiting, in which case an earlier
- * resolution may be used. containerd reports the cause only as text. For an image with a digest, containerd 2 reports
- * "not found" whatever the cause, but the content of a digest cannot change.
+ * resolution may be used. containerd reports the cause only as text. For an image with a digest, "not found" counts
+ * too: containerd 2 reports that whatever the cause, and the content of a digest cannot change.
  */
 export function isRegistryAway(image: string, message: string): boolean {
   if (image.includes('@') && message.endsWith('not found')) return true;

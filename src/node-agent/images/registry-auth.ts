@@ -12,13 +12,16 @@ export interface SecretReference {
 
 export interface Credential {
   readonly auth: RegistryAuth;
-  /** The Secret that holds the credential. Absent for the node's own credentials, which every pod may use. */
+  /**
+   * The Secret that holds the credential, or the stand-in for a pod's service account from `PodAccounts`. Absent for
+   * the node's own credentials, which every pod may use.
+   */
   readonly secret?: SecretReference;
 }
 
 /**
- * Returns all credentials that match the image's registry, most specific first within each secret. Unreadable secrets
- * are skipped.
+ * Returns all credentials that match the image, ordered within each secret as by {@link matchingAuths}. Unreadable
+ * secrets are skipped.
  */
 export function secretCredentials(image: string, secrets: readonly Secret[]): Credential[] {
   return secrets.flatMap((secret) => {
@@ -29,8 +32,8 @@ export function secretCredentials(image: string, secrets: readonly Secret[]): Cr
 }
 
 /**
- * Returns the matching entries, most specific first: `registry.example.com/team`, then `registry.example.com`, then
- * `*.example.com`.
+ * Returns the credentials of the matching entries in reverse order of their patterns, which usually puts the most
+ * specific first: `registry.example.com/team`, then `registry.example.com`, then `*.example.com`.
  */
 export function matchingAuths(image: string, entries: AuthEntries): RegistryAuth[] {
   return Object.keys(entries)

@@ -1,4 +1,4 @@
-/** The blobs of the built-in image registry that this node stores on its disk. */
+/** Stores and serves this node's share of the built-in image registry's blobs. */
 import { join } from 'node:path';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';

@@ -20,7 +20,10 @@ export interface TarFile {
   readonly linkTarget?: string;
 }
 
-/** Returns all files and links of an archive, by name. @throws Error when it is not a tar archive or is truncated. */
+/**
+ * Returns all regular files and links of an archive, by name. @throws Error when it is not a tar archive, is truncated
+ * or has too many entries.
+ */
 export async function listTar(file: FileHandle): Promise<Map<string, TarFile>> {
   const files = new Map<string, TarFile>();
   const { size: archiveBytes } = await file.stat();

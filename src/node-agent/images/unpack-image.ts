@@ -14,15 +14,15 @@ import type { Descriptor, ImageArchive } from './image-archive.ts';
 
 const callTimeoutMs = 120_000;
 const applyTimeoutMs = 30 * 60_000;
-/** The only snapshotter whose mounts name a directory that the agent can sync. */
+/** The only snapshotter that the agent unpacks for. Its mounts name a directory that the agent can sync. */
 const snapshotter = 'overlayfs';
 
 const within = (ms: number) => ({ deadline: Date.now() + ms });
 
 /**
  * Unpacks the image `name`, which must already be visible to CRI and consist of the blobs in `archive`. If containerd
- * cannot apply a layer, unpacking is left to the image's first use, and the pod then reports the error. @throws Error
- * when containerd does not respond or the sync fails
+ * uses another snapshotter or cannot apply a layer, unpacking is left to the image's first use, where the pod reports
+ * any error. @throws Error when another call to containerd or the sync fails
  */
 export async function unpackImage(socket: string, leaseId: string, archive: ImageArchive, name: string): Promise<void> {
   const images = containerdClient(ImageService, socket);

@@ -1,4 +1,7 @@
-/** Starts the configured receiver for logs from other agents, and passes their records to the log pipelines. */
+/**
+ * Starts the configured receiver for logs from other software, such as Fluent Bit, and passes their records to the log
+ * pipelines.
+ */
 import { readFileSync } from 'node:fs';
 import type { Logger } from '../../lib/logger.ts';
 import { splitHostPort } from '../../lib/outgoing/index.ts';
@@ -11,7 +14,7 @@ export interface LogReceiverOptions {
   readonly logger: Logger;
 }
 
-/** @throws Error when a file cannot be read, or the address is taken */
+/** @throws Error when a file cannot be read or used, or listening on the address fails */
 export async function startLogReceiver(
   { listen, sharedKeyFile, tls }: LogReceiverSettings,
   options: LogReceiverOptions,

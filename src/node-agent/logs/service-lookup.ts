@@ -1,7 +1,7 @@
 /**
  * Resolves Service names for the agent's own connections, because the host's DNS does not know them. Handles
- * `NAME.NAMESPACE.svc` and, for headless Services, `HOST.NAME.NAMESPACE.svc`, with or without the cluster domain. All
- * other names go to the system resolver.
+ * `NAME.NAMESPACE.svc` and, for endpoints with a host name, `HOST.NAME.NAMESPACE.svc`, with or without the cluster
+ * domain. All other names go to the system resolver.
  */
 import { type LookupAddress, lookup } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';

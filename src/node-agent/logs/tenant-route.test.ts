@@ -130,7 +130,7 @@ describe('connections', () => {
   const { signal } = new AbortController();
   const noneForbidden = new BlockList();
 
-  /** Counts connections or datagrams. */
+  /** Starts a receiver that counts connections or datagrams. */
   async function startReceiver(isUdp: boolean): Promise<{ port: number; contacts: number }> {
     const receiver = { port: 0, contacts: 0 };
     const count = () => receiver.contacts++;

@@ -16,7 +16,7 @@ export interface TenantRouteOptions {
 
 /**
  * Returns the function to use as `Reach.route`, which resolves a destination to its allowed addresses and throws if
- * there is none.
+ * there is none. Through a proxy, a name that this node cannot resolve is allowed, with no addresses.
  */
 export function tenantRoute({
   namespace,

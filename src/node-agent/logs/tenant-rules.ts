@@ -41,8 +41,8 @@ export class TenantRules {
   }
 
   /**
-   * The ready endpoints behind a Service's address and port; undefined for any other target. The caller dials one of
-   * them itself, because the kernel might choose one that is not allowed.
+   * Returns the usable endpoints behind a Service's address and port; undefined for any other target. The caller dials
+   * one of them itself, because the kernel might choose one that is not allowed.
    */
   endpointsOf({ address, port, protocol }: Target): Target[] | undefined {
     const family = familyOf(address);
@@ -65,8 +65,8 @@ export class TenantRules {
   refusal(target: Target): string | undefined {
     const isTarget = (address: string | undefined) => !!address && normalized(address) === target.address;
     if (this.#machineAddresses().some(isTarget)) return ofNodes;
-    // Refuse Service addresses: a load balancer address belongs to a node, and the kernel would translate an endpoint
-    // that is itself a Service.
+    // Refuses Service addresses: a load balancer address may belong to a node, and the kernel would translate an
+    // endpoint that is itself a Service.
     if (this.#serviceAddresses().some(isTarget) || this.endpointsOf(target))
       return 'the destination is the address of a Service that has no usable endpoint for that port';
     const pods = [...this.#view.pods.values()].filter(({ spec }) => !spec?.hostNetwork);

@@ -26,7 +26,10 @@ export class AddressReservations {
     this.#logger = logger;
   }
 
-  /** Await this before creating a sandbox. @throws Error when the runtime does not respond or a write fails */
+  /**
+   * Restores the reservations if their directory is missing. Await this before creating a sandbox. @throws Error when
+   * the runtime does not respond or a write fails
+   */
   async ensure(): Promise<void> {
     this.#released ??= this.#releaseEmpty();
     await this.#released;

@@ -34,7 +34,8 @@ export interface AnnouncerOptions {
   /** Requests the current state from a master. */
   askMasters(): void;
   /**
-   * Called when a link with held addresses loses or regains its carrier, so that the masters can move the addresses.
+   * Called with true when a link with held addresses has no carrier, so that the masters can move the addresses. Called
+   * with false once no such link remains.
    */
   onLinkDown(isDown: boolean): void;
   /** Records an event on the Node. */
@@ -74,7 +75,10 @@ export class Announcer {
   readonly #held = new Map<string, Link>();
   /** The former links of released addresses that may be reclaimed. */
   readonly #left = new Map<string, Link>();
-  /** The addresses that a previous agent process left on the links. */
+  /**
+   * The addresses that a previous agent process may have left on the links: those with the flags `dynamic` and
+   * `deprecated`, and those listed in `file`.
+   */
   readonly #before = new Map<string, Link>();
   readonly #timers = new Set<() => void>();
   #isTidy = false;
@@ -125,7 +129,10 @@ export class Announcer {
     return this.#guard.answer(claims);
   }
 
-  /** Leaves the addresses in place until they expire, so that traffic continues across an agent restart. */
+  /**
+   * Stops the announcer. The addresses stay in place until they expire, so that traffic continues across an agent
+   * restart.
+   */
   stop(): void {
     this.#stopped = true;
     this.#unsubscribe();

@@ -1,4 +1,7 @@
-/** The locations of containerd's CNI configuration and plugins, for the manifests of third-party pod networks. Pure. */
+/**
+ * The locations of containerd's CNI configuration and plugins, as the manifests of third-party pod networks expect them
+ * and as this node has them. Pure.
+ */
 import { join, normalize } from 'node:path';
 
 export const standardCni = { confDir: '/etc/cni/net.d', binDir: '/opt/cni/bin' } as const;

@@ -40,7 +40,10 @@ export async function takeDnsAddresses(addresses: readonly string[]): Promise<st
   return lent;
 }
 
-/** Runs every second, so it uses netlink instead of `ip` where possible. @throws Error from the kernel or `ip` */
+/**
+ * Renews the addresses that have a lifetime. It runs every second, so it uses netlink instead of `ip` where possible.
+ * @throws Error from the kernel or `ip`
+ */
 export async function renewDnsAddresses(lent: readonly string[]): Promise<void> {
   netlink ??= openRouteNetlink() ?? 'missing';
   if (netlink !== 'missing') return netlink.holdLoopback(lent, lentSeconds);
@@ -58,7 +61,7 @@ export async function giveUpDnsAddresses(addresses: readonly string[]): Promise<
   if (lines.length > 0) await ipBatch(lines, { force: true });
 }
 
-/** Whether a line of `ip monitor` reports only the renewal of a loopback address. */
+/** Whether a line of `ip monitor` reports that a loopback address with a lifetime was added or renewed. */
 export function isRenewal(line: string): boolean {
   return /^\d+: lo\s.* dynamic /.test(line);
 }

@@ -1,7 +1,7 @@
 /**
  * The nftables rules for cluster DNS on this node. DNS packets bypass conntrack, because each query would take an entry
- * and could fill the table. While the agent restarts, ICMP errors and TCP resets are dropped, so that clients retry
- * instead of failing. Pure.
+ * and could fill the table. ICMP unreachable errors and TCP resets from the DNS addresses are dropped, so that clients
+ * retry instead of failing while the agent restarts. Pure.
  */
 import { isIPv6 } from 'node:net';
 import type { Chain, Table } from '../../network/nftables/index.ts';

@@ -29,7 +29,7 @@ const retryMs = 1_000;
 const lastAnswersMs = 50;
 /** The size of the cache of source addresses that are known to belong to this node or its pods. */
 const maxKnownClients = 10_000;
-/** The interval at which the node's own addresses are read again. */
+/** How long the list of the node's own addresses is cached. */
 const ownAddressesMs = 5_000;
 
 export interface DnsServiceOptions {

@@ -100,7 +100,8 @@ export class Encryption {
 
   /**
    * Installs the nftables guard and configures the WireGuard device and routes. `plan` is undefined while the node has
-   * no pod CIDR. @throws Error when pod traffic cannot leave the node
+   * no pod CIDR; only the guard is installed then. @throws Error when the key, device or routes cannot be set up, or
+   * the agent is stopping
    */
   async apply(plan: PodNetworkPlan | undefined, links: readonly IpLink[]): Promise<void> {
     const { nodeName, view, nftables } = this.#options;
@@ -138,7 +139,10 @@ export class Encryption {
     }
   }
 
-  /** Removes the device, guard and keys. Called while encryption is off. */
+  /**
+   * Removes the device, guard and keys, but only after a live master has sent the encryption settings. Called while
+   * encryption is off.
+   */
   async remove(): Promise<void> {
     const { view, nodeName, nftables } = this.#options;
     this.#guarded.resolve();

@@ -21,9 +21,12 @@ const FIRST_RETRY_MS = 50;
 const MAX_RETRY_MS = 2_000;
 /** If a new stream has no message for this long, the feed tries another master. */
 const FIRST_MESSAGE_TIMEOUT_MS = 10_000;
-/** How long the list of suspect nodes stays valid without a master. */
+/**
+ * How long the list of suspect nodes is kept after a stream breaks or cannot be opened. Each further failure restarts
+ * this time.
+ */
 const SUSPECTS_LIFE_MS = 5_000;
-/** The whole view is written as one file, at most this often. */
+/** The delay before a changed view is saved. The whole view is one file, so changes are saved together. */
 const SAVE_DELAY_MS = 15_000;
 /**
  * The keepalive ping interval. It is short, because pods' API requests are still routed to a master that lost power
@@ -37,7 +40,7 @@ const CHANNEL_OPTIONS: grpc.ClientOptions = {
   'grpc.use_local_subchannel_pool': 1,
 };
 
-/** A revision from which no master resumes a stream. */
+/** A revision that masters treat as too old to resume from, so they send the full state. */
 const UNRESUMABLE = '1';
 
 interface CachedState extends NetworkState {
@@ -71,7 +74,9 @@ export class NetworkFeed {
   readonly #masters: MasterList;
   readonly #cache: WantedCache<CachedState>;
   readonly #abort = new AbortController();
-  /** Resolves when a master has sent the complete state for the first time in this process. */
+  /**
+   * Resolves when a master has first brought the view up to date in this process, with the full state or by resuming.
+   */
   readonly live: Promise<void>;
   #isLive!: () => void;
   #attempt = 0;
@@ -106,7 +111,7 @@ export class NetworkFeed {
     this.#connect();
   }
 
-  /** Reopens the stream, because the connection may have been broken silently. */
+  /** Reopens an established stream, because the connection may have broken silently. */
   renew(): void {
     // A stream that is still being opened is fresh already.
     if (!this.#end || !this.#isBegun) return;
@@ -228,7 +233,10 @@ export class NetworkFeed {
     onEncryption?.();
   }
 
-  /** Applies a message to the view. Returns false if the view's pods then differ from the master's pod digest. */
+  /**
+   * Applies a message to the view. Returns false if the message has a revision and a pod digest, and the view's pods do
+   * not match that digest.
+   */
   #take({ changes, revision, suspects, encryption, podDigest: expected }: WatchNetworkResponse): boolean {
     const told = changes.map(({ action, resource, namespace, name, object }): ToldObject => {
       const isSet = action === Assignment_Action.SET;

@@ -34,8 +34,9 @@ export async function ipJson<T>(...args: string[]): Promise<T[]> {
 }
 
 /**
- * Runs many commands in one process. With `force`, failed commands are ignored. @throws Error with the program's error
- * output
+ * Runs many commands in one process. With `force`, `ip` continues after a failed command and its exit status is
+ * ignored.
+ * @throws Error if `ip` cannot be started, or if it fails without `force`
  */
 export function ipBatch(lines: readonly string[], options: { force?: boolean } = {}): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -92,7 +93,10 @@ export function monitorIp(
   };
 }
 
-/** Returns the link through which an address is routed. @throws Error when there is none */
+/**
+ * Returns the link through which an address is routed.
+ * @throws Error if there is no route or `ip` fails
+ */
 export async function deviceFor(address: string): Promise<string> {
   const [route] = await ipJson<{ dev?: string }>('route', 'get', address);
   if (!route?.dev) throw new Error(`this node has no route to ${address}`);

@@ -15,7 +15,7 @@ export interface NeighbourWatchOptions {
   readonly nodeName: string;
   readonly view: NetworkView;
   readonly clock: Clock;
-  /** Called with all unreachable nodes whenever that set changes. */
+  /** Called with all unreachable neighbors whenever that set changes. */
   onChange(unreachable: readonly string[]): void;
   /** Overridden in tests. */
   readonly answers?: typeof hostAnswers;

@@ -1,6 +1,6 @@
 /**
- * The Service, policy, nftables, DNS and BGP metrics on the agent's `/metrics`. They use the names of kube-proxy and
- * CoreDNS where the meaning is the same.
+ * The Service, policy, nftables, DNS and BGP metrics on the agent's `/metrics`. Some use the names of the equivalent
+ * kube-proxy and CoreDNS metrics.
  */
 import { MetricsRegistry } from '../../lib/metrics/registry.ts';
 import type { NetworkView } from '../../network/view.ts';

@@ -40,8 +40,8 @@ const tableCheckMs = 2_000;
 /** The interval at which the host's resolvers and forwarding sysctls are checked. */
 const hostCheckMs = 5_000;
 /**
- * The API server's port. It is opened in the host firewall, because pod traffic to a master on the same host arrives
- * from the pods' own addresses.
+ * The API server's default port. It is opened in the host firewall, because pod traffic to a master on the same host
+ * arrives from the pods' own addresses.
  */
 const apiPort = 6443;
 
@@ -109,7 +109,7 @@ export interface Networking {
   firewall(): Promise<FirewallStatus>;
   /** Returns the routes to the pods of other nodes. */
   routes(): readonly Route[];
-  /** Returns the metrics in Prometheus text format. */
+  /** Returns the network metrics in Prometheus text format. */
   metrics(): Promise<string>;
   /** Withdraws the BGP routes before a host shutdown, so that routers stop sending load balancer traffic. */
   withdrawRoutes(): void;
@@ -276,7 +276,10 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
   };
 }
 
-/** Polls until the kernel has no Service table. Rules from the cached view are then better than none. */
+/**
+ * Polls until the kernel has no IPv4 Service table or the check fails. Rules from the cached view are then better than
+ * none.
+ */
 async function tableMissing(nftables: Nftables, clock: Clock): Promise<void> {
   for (;;) {
     const there = await nftables.isPresent('ip', servicesTable).catch(() => false);

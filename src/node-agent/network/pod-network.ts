@@ -1,9 +1,8 @@
 /**
- * Reconciles the node's pod network with the plan, in the agent's network namespace, and repairs it after external
- * changes. Reconciliations run one at a time, each with the latest plan. containerd notices a changed CNI configuration
- * on its own.
- *  If a third-party CNI configuration exists or `podNetwork` is false, the pod network is left to another plugin. The
- *  exception is a cluster that encrypts pod traffic, which another plugin would carry unencrypted.
+ * Reconciles the node's pod network with the result of `planPodNetwork`, in the agent's network namespace, and repairs
+ * it after external changes. Reconciliations run one at a time, each with a fresh plan. containerd notices a changed
+ * CNI configuration on its own. If a third-party CNI configuration exists or `podNetwork` is false, the pod network is
+ * left to another plugin, unless the cluster encrypts pod traffic, which another plugin would carry unencrypted.
  */
 
 import { type FSWatcher, readFileSync, watch } from 'node:fs';
@@ -53,7 +52,7 @@ export interface PodNetworkOptions {
   readonly cniConfDir: string;
   readonly ipamDir: string;
   readonly overlay: Overlay;
-  /** False: another CNI plugin provides the pod network. */
+  /** If false, the pod network is left to another CNI plugin, unless the cluster encrypts pod traffic. */
   readonly podNetwork: boolean;
   readonly encryption: Encryption;
   readonly clusterDns: readonly string[];
@@ -61,7 +60,7 @@ export interface PodNetworkOptions {
   readonly nftables: Nftables;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Called after something that was removed externally has been restored. */
+  /** Called after a route, the tunnel device or a forwarding sysctl has been restored following an external change. */
   onRepaired(what: string): void;
   onEvent(type: 'Warning', reason: string, message: string): void;
   /**
@@ -72,7 +71,10 @@ export interface PodNetworkOptions {
 
 export class PodNetwork {
   readonly #options: PodNetworkOptions;
-  /** Keys for everything that has been applied. If one of these is missing later, it was removed externally. */
+  /**
+   * Keys of the routes, tunnel and forwarding setting already applied, so that applying one again counts as a repair.
+   * It also holds keys of problems already reported.
+   */
   readonly #applied = new Set<string>();
   #plan: PodNetworkPlan | undefined;
   #dirty = false;
@@ -97,7 +99,7 @@ export class PodNetwork {
     return this.#plan?.routes ?? [];
   }
 
-  /** Schedules a reconciliation. */
+  /** Schedules a reconciliation, unless the view is still incomplete. */
   check(): void {
     if (!this.#options.view.complete) return;
     this.#dirty = true;

@@ -30,7 +30,7 @@ interface Kept {
 export class Routers {
   readonly #options: RoutersOptions;
   readonly #unsubscribe: () => void;
-  /** Keyed by all parameters of the session, so that a change of any of them opens a new one. */
+  /** Keyed by the peer, the local AS number and the next hops, so that a change of any of them opens a new session. */
   readonly #sessions = new Map<string, Kept>();
   #addresses: readonly string[] = [];
   #cancelCheck: (() => void) | undefined;
@@ -50,7 +50,7 @@ export class Routers {
     return [...this.#sessions].map(([key, { state }]) => [(JSON.parse(key) as [BgpPeer])[0].address, state.isUp]);
   }
 
-  /** How many addresses this node announces. */
+  /** The number of addresses that this node offers to the routers, whether or not a session is established. */
   get addressCount(): number {
     return this.#addresses.length;
   }
@@ -65,7 +65,7 @@ export class Routers {
 
   /**
    * Closes the sessions without withdrawing the routes. Routers that support graceful restart keep the routes until the
-   * next agent process connects.
+   * next agent process connects or the restart time expires.
    */
   stop(): void {
     this.#unsubscribe();

@@ -78,7 +78,7 @@ export function hollowMachine(name: string): Machine {
   };
 }
 
-/** Returns an empty string if the file is missing, as on hosts without firmware tables. */
+/** Returns the file's trimmed content, or an empty string if it cannot be read, as on hosts without firmware tables. */
 async function text(path: string): Promise<string> {
   return (await readFile(path, 'utf8').catch(() => '')).trim();
 }

@@ -1,4 +1,4 @@
-/** The Node object that the agent reports: identity, capacity, conditions. Pure. */
+/** Builds the Node object and the status that the agent reports. Pure. */
 import type { ContainerImage, Node, NodeCondition, NodeStatus, Taint } from '../../api/generated/types/core-v1.ts';
 import { providedAddressAnnotation, uninitializedTaint } from '../../api/kinds/node/of-cloud.ts';
 import { type PortReport, reportToCondition } from '../../api/kinds/service/node-load-balancer.ts';
@@ -42,7 +42,7 @@ export interface NodeHealth {
   readonly balancerPorts?: PortReport | undefined;
 }
 
-/** Returns the resources that are available to pods. */
+/** Returns the CPU, memory and ephemeral storage that are available to pods. */
 export function allocatable({ reserved, ...machine }: Machine): FieldContext['allocatable'] {
   const { cpuMilli = 0, memoryBytes = 0, diskBytes = 0 } = reserved ?? {};
   return amounts(machine.cpus * 1000 - cpuMilli, machine.memoryBytes - memoryBytes, machine.diskBytes - diskBytes);

@@ -1,4 +1,4 @@
-/** The taints and labels that a node registers with. Pure. */
+/** Validates the taints and labels that a node registers with. Pure. */
 import type { Taint } from '../../api/generated/types/core-v1.ts';
 import { validLabelValue, validQualifiedName } from '../../api/meta/names.ts';
 import { nodeMaySetLabel } from '../../api/meta/node-labels.ts';

@@ -9,8 +9,8 @@ import { DEFAULT_THRESHOLDS, type SignalName, thresholdOf } from '../eviction/th
 import type { Machine } from './machine.ts';
 
 /**
- * The same fields as in kubelet's configuration, for example `{"cpu": "200m", "memory": "500Mi", "ephemeral-storage":
- * "1Gi"}`.
+ * The same fields as in kubelet's configuration. `systemReserved` and `kubeReserved` map resource names to quantities,
+ * for example `{"cpu": "200m", "memory": "500Mi"}`.
  */
 export interface ReservationSettings extends CpuSettings {
   readonly systemReserved?: Readonly<Record<string, string>>;

@@ -23,8 +23,8 @@ export interface Rejection {
 
 export interface NodeCapacity {
   /**
-   * CPU in millicores, and other resources, including `pods`, in base units. Resources that are not listed are not
-   * checked.
+   * CPU in millicores, and other resources in base units. A missing `pods` entry counts as 0; admission does not check
+   * other missing resources against this map.
    */
   readonly allocatable: Resources;
   /** The usable devices by resource name; see `PodDevices.usable`. Absent on hollow nodes. */
@@ -180,7 +180,7 @@ function portsClash(a: ContainerPort, b: ContainerPort): boolean {
 
 /**
  * Under memory pressure alone, only BestEffort pods that do not tolerate the memory-pressure taint are rejected. Under
- * disk or PID pressure, all pods are. Critical and static pods pass this check.
+ * disk or PID pressure, the QoS class and tolerations do not matter. Critical and static pods always pass this check.
  */
 function checkPressure(pod: WantedPod, { pressure }: NodeCapacity): Rejection | undefined {
   if (!pressure || isCritical(pod)) return undefined;
@@ -204,7 +204,7 @@ function toleratesMemoryPressure({ spec }: WantedPod): boolean {
   );
 }
 
-/** The sysctls that have no effect outside the pod's own namespaces. */
+/** The sysctls that every pod may set, because they have no effect outside the pod's own namespaces. */
 const SAFE_SYSCTLS: ReadonlySet<string> = new Set([
   'kernel.shm_rmid_forced',
   'net.ipv4.ip_local_port_range',

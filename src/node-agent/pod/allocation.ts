@@ -24,13 +24,16 @@ export type ResizeVerdict =
 
 const RESIZABLE = ['cpu', 'memory'] as const;
 
-/** Returns the resources in the pod's current spec. */
+/** Returns the resources in the pod's current spec, in the form of an {@link Allocation}. */
 export function wantedAllocation(pod: WantedPod): Map<string, ResourceRequirements> {
   const allocation = new Map(resizableContainers(pod).map(({ name, resources = {} }) => [name, resources]));
   return allocation.set(POD_LEVEL, pod.spec.resources ?? {});
 }
 
-/** Returns the last reported resources for containers that have run, and those in the spec for the others. */
+/**
+ * Recovers the allocation from the pod's status. CPU and memory come from the status where it reports them for a
+ * created container; other container resources come from the spec.
+ */
 export function reportedAllocation(pod: WantedPod): Map<string, ResourceRequirements> {
   const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
   const statuses = new Map([...initContainerStatuses, ...containerStatuses].map((status) => [status.name, status]));
@@ -61,7 +64,7 @@ function isResizable(name: string): boolean {
   return (RESIZABLE as readonly string[]).includes(name);
 }
 
-/** Returns the pod with its allocated resources in the spec. The rest of the agent works with this version. */
+/** Returns the pod with its allocated resources in the spec. Containers are configured from this version. */
 export function withAllocation(pod: WantedPod, allocation: Allocation): WantedPod {
   const apply = (container: Container): Container => {
     const resources = allocation.get(container.name);

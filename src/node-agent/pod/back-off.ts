@@ -1,7 +1,7 @@
 /**
- * Restart back-off, as in kubelet: the first restart is immediate, then the delay is 10 s and doubles up to 5 min. It
- * resets after the container has run for 10 minutes. The restart streak is stored in a container annotation, so it
- * survives an agent restart. Pure.
+ * Delays for container restarts, image pulls and other failed steps. Restarts back off as in kubelet: the first is
+ * immediate, then the delay is 10 s and doubles up to 5 min. It resets after the container has run for 10 minutes. The
+ * restart streak is stored in a container annotation, so it survives an agent restart. Pure.
  */
 import type { RuntimeContainer } from '../runtime/runtime.ts';
 import { annotationKeys } from './types.ts';

@@ -43,7 +43,10 @@ export class ContainerStarts {
     return this.#hooks;
   }
 
-  /** Clears configuration failures, so that containers that lacked a ConfigMap or Secret are retried at once. */
+  /**
+   * Clears all CreateContainerConfigError failures, so that containers that lacked an object such as a ConfigMap are
+   * retried at once.
+   */
   objectsChanged(): void {
     for (const [name, { reason }] of this.#failures) {
       if (reason === 'CreateContainerConfigError') this.#failures.delete(name);
@@ -90,7 +93,10 @@ export class ContainerStarts {
     }
   }
 
-  /** @throws Error when an object that the container refers to is missing */
+  /**
+   * Builds the runtime's configuration for the container.
+   * @throws Error if that fails, for example because an object that the container refers to is missing
+   */
   async #specOf({ container, attempt, streak, round, kind }: Start, image: PresentImage) {
     const { wanted: pod, given, ips: podIps, context } = this.#pod;
     const { storage, node } = context;

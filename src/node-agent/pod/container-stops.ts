@@ -21,8 +21,8 @@ export class ContainerStops {
   }
 
   /**
-   * Resolves when the container has exited or the stop has failed. A second call for the same container sets a new
-   * deadline and skips the preStop hook.
+   * Resolves when the container has exited or the stop has failed. A call while the container is already being stopped
+   * sets a new deadline and skips the preStop hook.
    */
   async stop({ id, name, graceMs, message }: Stop): Promise<void> {
     const { runtime, clock, logger } = this.#pod.context;

@@ -22,7 +22,7 @@ import type { UserIds } from './user-ids.ts';
 export interface NodeFacts {
   readonly name: string;
   readonly hostIp: string;
-  /** The node's addresses of the other IP family, on a dual-stack node. */
+  /** The node's address of the other IP family, on a dual-stack node. */
   readonly moreHostIps?: readonly string[] | undefined;
   readonly memoryBytes: number;
   readonly allocatable: { readonly cpu: string; readonly memory: string; readonly ephemeralStorage: string };
@@ -44,11 +44,19 @@ export interface WorkerContext {
   readonly clock: Clock;
   readonly node: NodeFacts;
   readonly logger: Logger;
-  /** The ConfigMaps and Secrets of a namespace, as they are now. */
+  /**
+   * Returns lookups of the current objects that pods in a namespace can refer to, such as ConfigMaps, Secrets and
+   * claims.
+   */
   objects(namespace: string): PodObjects;
-  /** Resolves once network policies are enforced for a pod with these IPs. Absent if the node enforces none. */
+  /**
+   * Resolves once network policies and traffic encryption, where enabled, protect a pod with these IPs. Absent on
+   * hollow nodes.
+   */
   protect?(pod: WantedPod, ips: readonly string[]): Promise<void>;
-  /** Await this before creating a sandbox. Absent if the node assigns no pod IPs. */
+  /**
+   * Rebuilds the reservations of pod IPs if they were lost. Await it before creating a sandbox. Absent on hollow nodes.
+   */
   ensureAddresses?(): Promise<void>;
   /** The lease for pods whose volumes fail over when the node is lost. Absent on hollow nodes. */
   readonly volumeLeases?: VolumeLeases | undefined;

@@ -18,7 +18,7 @@ export class CurrentPod {
   readonly resources: PodResources;
   /** Wakes the worker. */
   readonly changed: () => void;
-  /** The newest version of the Pod object. */
+  /** The newest version of the Pod object that this worker has received. */
   wanted: WantedPod;
   /** The last observation of the runtime. */
   seen: RuntimeObservation = NOTHING_OBSERVED;
@@ -50,7 +50,7 @@ export class CurrentPod {
     return (this.wanted.spec.terminationGracePeriodSeconds ?? DEFAULT_GRACE_S) * 1000;
   }
 
-  /** The maximum back-off between restarts of a container; undefined for the default. */
+  /** The node's limit on the back-off between restarts of a container; undefined for the default. */
   get maxBackOffMs(): number | undefined {
     const seconds = this.context.node.policy?.maxContainerRestartSeconds;
     return seconds === undefined ? undefined : seconds * 1000;

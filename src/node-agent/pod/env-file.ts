@@ -5,8 +5,8 @@
  */
 
 /**
- * Returns the value of `key`, or undefined if it is unset or empty. @throws Error that names the first invalid line,
- * unless `key` is found before it
+ * Returns the value of the first line that sets `key`, or undefined if there is none or the value is empty.
+ * @throws Error that names the first invalid line, unless `key` is found before it
  */
 export function envFileValue(text: string, key: string): string | undefined {
   const lines = text.split('\n').map((line) => line.replace(/\r$/, ''));

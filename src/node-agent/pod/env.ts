@@ -32,7 +32,10 @@ export interface PodObjects {
   volumeOfClaim?: (claim: string) => PersistentVolume | undefined;
 }
 
-/** An object that the pod needs does not exist yet. Reported as CreateContainerConfigError, and retried. */
+/**
+ * Something that a container needs is not available yet, such as a ConfigMap, one of its keys or the list of Services.
+ * A container start reports it as CreateContainerConfigError and is retried.
+ */
 export class MissingObjectError extends Error {
   override readonly name = 'MissingObjectError';
 }
@@ -41,8 +44,8 @@ export class MissingObjectError extends Error {
 const ENV_NAME = /^[ -<>-~]+$/;
 
 /**
- * @throws MissingObjectError for a ConfigMap, Secret or key that is not there and not optional, and while Services are
- * not known.
+ * Returns the container's environment variables.
+ * @throws MissingObjectError if a required object, key or env file is missing, or the Services are not known yet
  */
 export function containerEnv(
   container: Container,
@@ -90,10 +93,10 @@ function envFromData(source: NonNullable<Container['envFrom']>[number], objects:
   return [];
 }
 
-/** The variables that a reference can name. */
+/** The variables that a `$(NAME)` reference can name. */
 type Known = Pick<ReadonlyMap<string, string>, 'get'>;
 
-/** Returns undefined if an optional source is missing. The variable then stays unset. */
+/** Returns the variable's value, or undefined if an optional object or key is missing. The entry is then skipped. */
 function entryValue(
   entry: EnvVar,
   container: Container,

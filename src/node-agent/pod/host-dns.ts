@@ -1,6 +1,6 @@
 /**
- * The node's own resolver configuration, for pods that inherit it. Pods cannot reach a resolver on loopback, so its
- * upstream servers are used instead. systemd-resolved lists them in a separate file.
+ * The node's own resolver configuration, for pods that inherit it. Pods cannot reach a resolver on loopback, so
+ * systemd-resolved's list of upstream servers is preferred in that case, unless a file is configured.
  */
 import { readFileSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
@@ -36,7 +36,7 @@ function read(file: string): DnsConfig {
   try {
     return parseResolvConf(readFileSync(file, 'utf8'));
   } catch {
-    // A missing or unreadable file means that there are no resolvers.
+    // A missing or unreadable file contributes no resolvers.
     return { servers: [], searches: [], options: [] };
   }
 }

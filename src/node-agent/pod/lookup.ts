@@ -44,7 +44,8 @@ export function createPodLookup(
 function podTarget(worker: PodWorker, storage: PodStorage): PodTarget {
   const { pod, status, seen } = worker;
   const { metadata, spec } = pod;
-  // Includes runs that the runtime has lost, because their logs are kept as long as the pod.
+  // Includes runs that the runtime has lost and that will not be restarted, because their logs are kept as long as the
+  // pod.
   const runs = [...seen.containers, ...lostRuns(pod, status, seen.containers)];
   const names = [
     ...spec.containers.map((container) => ({ container, kind: 'regular' as const })),

@@ -14,7 +14,10 @@ const unseenEnd = {
   message: 'The container could not be located when the pod was terminated',
 };
 
-/** Returns an exited container for each one that is missing from `containers` and must not be restarted. */
+/**
+ * Returns an exited container for each init or regular container that has run according to `status`, is missing from
+ * `containers`, and must not be restarted.
+ */
 export function lostRuns(
   pod: WantedPod,
   status: PodStatus | undefined,

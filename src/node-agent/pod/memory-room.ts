@@ -10,12 +10,13 @@ import type { WantedPod } from './types.ts';
 export interface NewMemoryLimit {
   readonly id: string;
   readonly name: string;
-  /** 0 means no limit. */
+  /** The new limit, or 0 for no limit. */
   readonly bytes: number;
 }
 
 /**
- * `given` is the pod with its new resources. @throws Error that names every limit that is not above the current usage.
+ * Checks the limits that are being lowered. `given` is the pod with its new resources.
+ * @throws Error that names every lowered limit that is not above the current usage
  */
 export async function checkMemoryRoom(
   given: WantedPod,

@@ -23,7 +23,7 @@ export interface NodePolicy extends PolicySettings {
   readonly memoryBytes: number;
   readonly swapBytes: number;
   readonly hugePages: readonly HugePagePool[];
-  /** If absent, every container runs on all CPUs. */
+  /** The CPU manager. If absent, the agent does not restrict containers to a set of CPUs. */
   readonly cpus?: CpuManager | undefined;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Observes one pod's state in the runtime. Listing is cheap and done every time. A container's details change only with
- * its state, so they are fetched once per state. The exception is an OOM kill, which the runtime may report a moment
- * after the exit.
+ * Observes one pod's state in the runtime. Listing is cheap and done every time. A container's details are normally
+ * fetched once per state. After a SIGKILL they are fetched a few more times, because the runtime may report an OOM kill
+ * a moment after the exit.
  */
 
 import { type Runtime, type RuntimeContainer, RuntimeError, type Sandbox } from '../runtime/runtime.ts';
@@ -47,7 +47,9 @@ export class PodObserver {
     this.#storage = storage;
   }
 
-  /** Announces a new sandbox or container that the next observation will find. */
+  /**
+   * Names a new sandbox or container, so that the next observation fetches its details in parallel with the listing.
+   */
   expect(expected: { readonly sandboxId?: string; readonly containerId?: string }): void {
     this.#expected = expected;
   }

@@ -1,10 +1,10 @@
 /**
  * Decides the next step for a pod from its desired and observed state. Pure, so the whole pod lifecycle can be tested
- * without a runtime.
- *
- * Invariants: at most one container per name runs at a time; no regular container starts before every init container
- * has succeeded in the current sandbox; nothing of a deleted pod is kept; a step is repeated until the observation
- * shows that it has worked.
+ * without a runtime. Invariants:
+ * - At most one container per name runs at a time.
+ * - No regular container starts before every init container other than a sidecar has succeeded in the current sandbox.
+ * - A deleted pod's containers, sandboxes and data are removed.
+ * - A step is repeated until the observation shows that it has worked.
  */
 import type { Container } from '../../api/generated/types/core-v1.ts';
 import type { RuntimeContainer, Sandbox } from '../runtime/runtime.ts';
@@ -108,8 +108,8 @@ export function plan(input: PlanInput): Step {
 }
 
 /**
- * Whether the pod has succeeded or failed: all regular containers have exited, or an init container has failed, and
- * none will be restarted.
+ * Whether the pod has succeeded or failed: all regular containers have exited and none will be restarted, or an init
+ * container other than a sidecar has failed and will not be restarted.
  */
 export function isComplete(
   pod: WantedPod,
@@ -138,7 +138,7 @@ export function isComplete(
 }
 
 /**
- * Whether a container that was stopped for a spec change is about to run again. Its exit then needs no status update:
+ * Whether a container that was stopped for an image change is about to run again. Its exit then needs no status update:
  * kubelet also shows the old run until the new one exists.
  */
 export function isReplacing({ pod, observed, ending, hashOf }: PlanInput, step: Step): boolean {
@@ -150,7 +150,7 @@ export function isReplacing({ pod, observed, ending, hashOf }: PlanInput, step: 
   });
 }
 
-/** Whether this run is being stopped, or was stopped, because its spec has changed. */
+/** Whether this run no longer matches its spec: its image has changed, or a pending resize requires a restart. */
 export function isOutdated(
   input: Pick<PlanInput, 'pod' | 'observed' | 'hashOf'>,
   container: Container,
@@ -227,7 +227,10 @@ function stopAll(
   return stops.length > 0 ? { do: 'stop-containers', stops } : undefined;
 }
 
-/** An old or dead sandbox may still have processes. Its containers must exit before new ones start. */
+/**
+ * Stops the containers of old or dead sandboxes, which must exit before new ones start. Then stops old sandboxes, and
+ * removes those without containers.
+ */
 function planOldSandboxes(input: PlanInput): Step | undefined {
   const { observed, nowMs } = input;
   for (const [position, sandbox] of observed.sandboxes.entries()) {
@@ -249,7 +252,10 @@ function planOldSandboxes(input: PlanInput): Step | undefined {
   return undefined;
 }
 
-/** Removes old runs beyond those kept, and containers that were created but never started because the agent exited. */
+/**
+ * Removes old runs beyond those kept, and containers that were created but never started, for example because the agent
+ * exited.
+ */
 function planGarbage(observed: ObservedPod): Step | undefined {
   const ids = observed.containers.filter((container) => container.state === 'created').map(({ id }) => id);
   const byName = new Map<string, RuntimeContainer[]>();
@@ -378,7 +384,10 @@ function planContainer(
   };
 }
 
-/** Continues from the reported restart count if the runtime has lost the container. */
+/**
+ * Returns the attempt number of the container's next run. Continues from the reported restart count if the runtime has
+ * lost the container.
+ */
 function nextAttempt(pod: WantedPod, name: string, current: RuntimeContainer | undefined): number {
   if (current) return current.attempt + 1;
   const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
@@ -386,7 +395,10 @@ function nextAttempt(pod: WantedPod, name: string, current: RuntimeContainer | u
   return reported?.containerID ? reported.restartCount + 1 : 0;
 }
 
-/** Describes the container's pending resize; undefined if it already has its allocated resources. */
+/**
+ * Describes the container's pending resize; undefined if it already has its allocated resources or its current ones are
+ * unknown.
+ */
 function resizeOf(
   { pod, observed }: Pick<PlanInput, 'pod' | 'observed'>,
   container: Container,
@@ -398,7 +410,10 @@ function resizeOf(
   return { needsRestart: needsRestart(container, actual, wanted) };
 }
 
-/** Resizes all running containers in one step, because one may get the resources that another gives up. */
+/**
+ * Resizes in one step all running containers that need no restart for it, because one may get the resources that
+ * another gives up.
+ */
 function planResize(input: PlanInput, sandbox: Sandbox, waits: Waits): Step | undefined {
   const { pod, observed } = input;
   const containers: { id: string; container: Container }[] = [];
@@ -437,8 +452,8 @@ class Waits {
   }
 
   /**
-   * Returns whether `atMs` is in the future, and records it. A time far beyond the longest back-off is ignored, because
-   * it comes from a clock that was ahead.
+   * Returns whether `atMs` is in the future, and if so records it. A time far beyond the longest back-off counts as
+   * due, because it comes from a clock that was ahead.
    */
   until(atMs: number): boolean {
     if (atMs <= this.#nowMs || atMs > this.#nowMs + 2 * MAX_RESTART_BACK_OFF_MS) return false;

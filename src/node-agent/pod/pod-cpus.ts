@@ -25,7 +25,7 @@ export class PodCpus {
     this.#unsubscribe = this.#manager?.subscribe(pod.changed);
   }
 
-  /** Assigns exclusive CPUs to a new pod, or returns why the pod is rejected. */
+  /** Assigns the exclusive CPUs that the pod qualifies for, if any. Returns a rejection if they are not available. */
   admit(): Rejection | undefined {
     return this.#manager?.assign(this.#pod.given);
   }
@@ -90,8 +90,8 @@ export class PodCpus {
 }
 
 /**
- * Exclusive CPUs are assigned only once, so a resize that changes their number is infeasible. Returns undefined for
- * other resizes.
+ * Under the static policy, exclusive CPUs are assigned only once, so a resize that changes their number is infeasible.
+ * Returns undefined for other resizes.
  */
 export function judgeCpuResize({ wanted, given, context }: CurrentPod): ResizeVerdict | undefined {
   const counts = (pod: WantedPod) =>

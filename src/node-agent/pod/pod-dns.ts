@@ -6,7 +6,10 @@ import type { WantedPod } from './types.ts';
 export interface DnsContext {
   readonly clusterDns: readonly string[];
   readonly clusterDomain: string;
-  /** The node's own resolver configuration, used for `dnsPolicy: Default` and for the search list of `ClusterFirst`. */
+  /**
+   * The node's own resolver configuration. Pods that do not use the cluster DNS inherit it, unless their policy is
+   * `None`. Those that use the cluster DNS get only its search list.
+   */
   readonly hostDns: DnsConfig;
 }
 
@@ -73,7 +76,7 @@ function wantedDns(pod: WantedPod, context: DnsContext): DnsConfig {
   };
 }
 
-/** Reads a resolv.conf. */
+/** Parses the `nameserver`, `search` and `options` lines of a resolv.conf. */
 export function parseResolvConf(text: string): DnsConfig {
   const servers: string[] = [];
   let searches: string[] = [];

@@ -68,7 +68,8 @@ export class PodEnding {
   }
 
   /**
-   * Returns when `activeDeadlineSeconds` expires; undefined if there is no deadline or the pod is already terminating.
+   * Returns when `activeDeadlineSeconds` expires; undefined if there is no deadline, the pod has no start time, or it
+   * is already terminating.
    */
   deadlineMs(status: PodStatus | undefined): number | undefined {
     const seconds = this.#pod.wanted.spec.activeDeadlineSeconds;

@@ -1,6 +1,6 @@
 /**
- * Tracks the images of one pod's containers: present, being pulled, or failed. A pull runs concurrently with the
- * worker, and wakes it when it finishes.
+ * Tracks the images of one pod's containers and image volumes: present, being pulled, or failed. A pull runs
+ * concurrently with the worker, and wakes it when it finishes.
  */
 
 import type { Container, Secret } from '../../api/generated/types/core-v1.ts';
@@ -25,7 +25,7 @@ export class PodImages {
   readonly #context: ImageContext;
   readonly #owner: PodImagesOwner;
   readonly #states = new Map<string, ImageState>();
-  /** The secrets used in the last pull attempt, by container name. */
+  /** The pull secrets at the last check of each image, as JSON, under the same keys as `states`. */
   readonly #triedWith = new Map<string, string>();
 
   constructor(context: ImageContext, owner: PodImagesOwner) {
@@ -33,7 +33,7 @@ export class PodImages {
     this.#owner = owner;
   }
 
-  /** The image states, by container name. */
+  /** The image states, by container name, or by `volume/NAME` for an image volume. */
   get states(): ReadonlyMap<string, ImageState> {
     return this.#states;
   }
@@ -52,7 +52,8 @@ export class PodImages {
   }
 
   /**
-   * Like {@link ensure}, for all image volumes of the pod. Call it again after each change.
+   * Like {@link ensure}, for all image volumes of the pod. Returns the first failure, or else whether a pull is still
+   * running. Call it again when a pull finishes or a retry is due.
    * @throws RuntimeError when the runtime does not respond.
    */
   async ensureVolumes(pod: WantedPod): Promise<'present' | 'pulling' | (Failure & { readonly state: 'failed' })> {
@@ -98,8 +99,8 @@ export class PodImages {
   }
 
   /**
-   * Records a failure that retries alone cannot fix. Its events are recorded once, and the check is repeated with
-   * back-off.
+   * Records a failure that needs no pull, such as an invalid image name. Its events are not repeated while the message
+   * stays the same, and the check is retried with back-off.
    */
   #refuse(container: Container, reason: string, event: string, message: string): void {
     const before = this.#states.get(container.name);

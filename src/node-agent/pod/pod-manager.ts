@@ -1,7 +1,7 @@
 /**
- * Manages all pods of a node, with one worker per assigned pod. Runtime events wake the workers, and a periodic relist
- * catches missed events. Pods that run here but are not assigned are stopped, but only after a master has confirmed the
- * complete set.
+ * Manages all pods of a node, with one worker per assigned or static pod. Runtime events wake the workers, and a
+ * periodic relist catches missed events. Other pods found on the node are removed; apart from old static pods, only
+ * after a master has confirmed the complete set of assigned pods.
  */
 
 import { mayUseDevices } from '../devices/requests.ts';
@@ -35,7 +35,7 @@ const ORPHAN_GRACE_S = 30;
 export interface ManagerContext extends Omit<WorkerContext, 'admit' | 'judgeResize' | 'userIds'> {
   /** Returns the current Node object and the runtime's features. */
   nodeNow?(): Pick<NodeCapacity, 'node' | 'hasGroupsPolicy'>;
-  /** Called when a static pod has started or has been fully removed. */
+  /** Called when a static pod gets a worker or has been fully removed. */
   staticChanged?(pod: WantedPod): void;
 }
 
@@ -44,16 +44,19 @@ export class PodManager {
   readonly #context: WorkerContext & Pick<ManagerContext, 'staticChanged'>;
   /** The pods whose resize is deferred until other pods release resources. */
   readonly #deferred = new Set<string>();
-  /** New pods, by `namespace/name`, that have no worker yet because a removed pod may still write to their volumes. */
+  /**
+   * Assigned pods, by `namespace/name`, that have no worker yet. A pod stays here while a removed or unknown pod may
+   * still write to its volumes.
+   */
   readonly #successors = new Map<string, WantedPod>();
   /**
    * The namespaces, by UID, of running pods whose spec is unknown; see {@link mayMeetStranger}. Such pods exist when
-   * the agent's record of its pods is missing or outdated.
+   * the agent's record of its pods is missing or outdated. Undefined until the runtime has been listed.
    */
   #strangers: Map<string, string> | undefined;
   /**
-   * The UIDs of pods that were already running when this agent started. They already write to their volumes, so they do
-   * not wait for a removed pod to stop.
+   * The UIDs of pods that have been running since before this agent started. They already write to their volumes, so
+   * they do not wait for a removed pod to stop.
    */
   #foundRunning = new Set<string>();
   #pressure: Pressure = NO_PRESSURE;
@@ -64,11 +67,11 @@ export class PodManager {
   #relistedMs: number | undefined;
   #isConfirmed = false;
   /**
-   * The UIDs of the pods in this agent's first listing of the runtime. Any other pod has nothing in the runtime until
-   * its worker creates it.
+   * The UIDs of the pods that the first relist or orphan cleanup found in the runtime. Any other pod has nothing in the
+   * runtime until its worker creates it.
    */
   #foundFirst: ReadonlySet<string> | undefined;
-  /** The static pods by name; undefined until the manifests have been read. */
+  /** The static pods by `namespace/name`; undefined until the manifests have been read. */
   #statics: ReadonlyMap<string, WantedPod> | undefined;
   /** True until the static pods that a previous agent left have been found and are being removed. */
   #hasStaticsLeft = true;
@@ -179,7 +182,7 @@ export class PodManager {
     else this.#startStatics();
   }
 
-  /** Static pods that run or are being stopped. */
+  /** Returns the workers of static pods, including those being removed. */
   staticPods(): PodWorker[] {
     return [...this.#staticWorkers()];
   }
@@ -328,7 +331,10 @@ export class PodManager {
     this.#cancelRelist = clock.setTimer(delayMs, () => void this.#relist());
   }
 
-  /** Wakes the workers whose last observation differs from the runtime's current listing. */
+  /**
+   * Lists the runtime, and wakes the workers whose last observation differs from the listing. Also starts pods that no
+   * longer need to wait, and triggers the removal of orphans.
+   */
   async #relist(): Promise<void> {
     this.#relistAtMs = Number.POSITIVE_INFINITY;
     const startedMs = performance.now();
@@ -360,8 +366,9 @@ export class PodManager {
   }
 
   /**
-   * Removes pods that have state in the runtime or on disk but are not assigned to this node. Until a master has
-   * confirmed the set of assigned pods, it removes only static pods, which the node manages itself.
+   * Removes pods that have leftovers on this node, such as sandboxes, directories or cgroups, but are neither assigned
+   * nor in a manifest. Until a master has confirmed the set of assigned pods, it removes only static pods, which the
+   * node manages itself.
    */
   async #removeOrphans(): Promise<void> {
     this.#cleansAgain = this.#cleansOrphans;

@@ -1,4 +1,4 @@
-/** Reports one pod's status to the masters whenever it changes. */
+/** Computes one pod's status and reports its changes to the masters, skipping some intermediate states of a start. */
 import type { PodStatus } from '../../api/generated/types/core-v1.ts';
 import { whileHoldingDevices, withDeviceHealth } from '../devices/status.ts';
 import { podStarts } from '../stats/agent-metrics.ts';
@@ -33,12 +33,12 @@ export class PodReport {
     return this.#isStarting;
   }
 
-  /** The last computed status. */
+  /** The last computed status; initially the one in the Pod object. */
   get status(): PodStatus | undefined {
     return this.#status;
   }
 
-  /** Whether a status has been sent to the masters. */
+  /** Whether `update` has produced a status to report, even if it was not sent because the pod was no longer wanted. */
   get hasTold(): boolean {
     return this.#told !== '';
   }
@@ -104,9 +104,9 @@ function namesInBackOff(status: PodStatus | undefined): string[] {
 }
 
 /**
- * Whether the pod is between the steps of its first start, where no status update is needed. The agent reports
- * ContainerCreating while the sandbox is created, and the IPs once a container runs. More writes would only slow the
- * start.
+ * Whether the pod is between the steps of a start in which no container has exited, where no status update is needed.
+ * The agent reports ContainerCreating while the sandbox is created, and the IPs once a container runs. More writes
+ * would only slow the start.
  */
 function isStartingUp({ containers }: ObservedPod, next: Step, isTold: boolean): boolean {
   if (next.do === 'prepare-volumes') return !isTold;

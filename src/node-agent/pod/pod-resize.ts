@@ -60,7 +60,7 @@ export async function resizeContainers(pod: CurrentPod, containers: StepOf<'resi
 
 /**
  * Sets the pod's cgroup to its final limits after a container restart for a resize, or an agent restart. Does nothing
- * until every container has its allocated resources.
+ * while the sandbox is not ready or a resize is in progress.
  */
 export async function settleCgroup({ context, given, seen, resources }: CurrentPod): Promise<void> {
   const { sandboxes, containers } = seen;

@@ -46,7 +46,10 @@ export class PodResources {
     return { pending: this.#pending, failure: this.#failure };
   }
 
-  /** Allocates the requested resources if the node has them. Returns the verdict only if it is new. */
+  /**
+   * If the spec requests a resize, judges it, and updates the allocation if it fits. Returns the verdict, unless there
+   * is no resize or the verdict repeats the pending one.
+   */
   consider(pod: WantedPod, judge: (pod: WantedPod) => ResizeVerdict): ResizeVerdict | undefined {
     if (!asksForResize(pod, this.#allocation)) {
       this.#pending = undefined;

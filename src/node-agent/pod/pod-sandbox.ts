@@ -19,7 +19,7 @@ export class PodSandbox {
     this.#images = images;
   }
 
-  /** The failure of the last attempt. */
+  /** The failure of the last attempt to create the sandbox, if it failed. */
   get failure(): Failure | undefined {
     return this.#failure;
   }

@@ -9,7 +9,7 @@ export class PodVolumes {
   readonly #pod: CurrentPod;
   readonly #images: PodImages;
   #state: ObservedPod['volumes'] = { state: 'unknown' };
-  /** Whether a source object has changed since the volumes' content was last computed. */
+  /** Whether the volumes' content may be outdated, because a source changed or a failed refresh is due for a retry. */
   #isStale = false;
   #refreshFailures = 0;
   #cancelRefresh: (() => void) | undefined;

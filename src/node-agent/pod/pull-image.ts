@@ -1,7 +1,7 @@
 /**
- * Pulls images according to their pull policy, with the pod's and the node's credentials, and decides which pods may
- * use an image that is already present. Pulls of the same image with the same credentials are merged, and the number of
- * parallel pulls is limited.
+ * Determines a container's pull policy, pulls images with the pod's and the node's credentials, and decides which pods
+ * may use an image that is already present. Pulls of the same image with the same credentials are merged, and the
+ * number of parallel pulls is limited.
  */
 import type { Container, Secret } from '../../api/generated/types/core-v1.ts';
 import { Semaphore } from '../../lib/async/semaphore.ts';
@@ -31,8 +31,8 @@ export function pullPolicy(container: Container): PullPolicy {
 export interface SharedImages {
   beforePull(): Promise<void>;
   /**
-   * Returns the digest that the registry last reported for a full image name; undefined if no node has pulled the
-   * image.
+   * Returns the digest that the registry last reported for a full image name; undefined if none is known to the masters
+   * or this node.
    */
   find(name: string): Promise<RegistryAnswer | undefined>;
   /**
@@ -110,7 +110,8 @@ export class ImagePuller {
     const { runtime, records, providers, accounts, shared } = this.#options;
     await Promise.all([records.begin(image), shared?.beforePull()]);
     try {
-      // A pod with its own credentials bypasses the cache, because it may see different images than the cache does.
+      // A pod with pull secrets for this image bypasses the cache, because it may see different images than the cache
+      // does.
       const cached = own.length === 0 ? await this.#pullCached(image) : undefined;
       if (cached) return cached.isEarlier ? cached.answer : undefined;
       const account = pod && (await accounts?.credential(image, pod));
@@ -150,8 +151,9 @@ export class ImagePuller {
   }
 
   /**
-   * If the registry is unavailable, pulls the digest that another node last resolved the name to, provided that the pod
-   * may use that image. @throws Error `failure` otherwise, or if this pull fails too
+   * If the registry is unavailable, pulls the digest that a node last resolved the name to, provided that the pod may
+   * use that image.
+   * @throws Error `failure` otherwise, or if this pull fails too
    */
   async #pullKnown(image: string, credentials: readonly Credential[], failure: Error): Promise<RegistryAnswer> {
     const { runtime, records, shared, signal } = this.#options;

@@ -34,7 +34,7 @@ export function cpuShares(milli: number): number {
   return Math.min(MAX_CPU_SHARES, Math.max(MIN_CPU_SHARES, Math.floor((milli * 1024) / 1000)));
 }
 
-/** Returns 0 if there is no CPU limit. */
+/** Converts a CPU limit in millicores to a CFS quota. Returns 0 if there is no limit. */
 export function cpuQuotaUs(milli: number): number {
   return milli === 0 ? 0 : Math.max(MIN_CPU_QUOTA_US, Math.floor((milli * CPU_PERIOD_US) / 1000));
 }

@@ -13,7 +13,7 @@ export function isRecursivelyReadOnly({ name, recursiveReadOnly: mode }: VolumeM
   return isGiven(mode, isSupported);
 }
 
-/** Returns the mounts for a container's status, which is the only place that shows how `IfPossible` was resolved. */
+/** Returns the mounts for a container's status, which shows users how `IfPossible` was resolved. */
 export function mountStatuses(mounts: readonly VolumeMount[], isSupported: boolean): VolumeMountStatus[] {
   return mounts.map(({ name, mountPath, readOnly, recursiveReadOnly: mode }) => {
     if (!readOnly) return { name, mountPath };

@@ -1,10 +1,9 @@
 /**
- * Implements the restart rule action RestartAllContainers. Pure.
- *
- * A round is one run of all the pod's containers, and each container records the round in which it was created. An exit
- * that matches such a rule ends the round. The containers of ended rounds are superseded: they are killed, and the pod
- * starts again with its first init container, in the same sandbox and with the same volumes. All of this is derived
- * from the runtime's state, so it survives an agent restart, and the previous logs are kept.
+ * Implements the restart rule action RestartAllContainers. Pure. A round is one run of all the pod's containers, and
+ * each container records the round in which it was created. An exit that matches such a rule ends the round. The
+ * containers of ended rounds are superseded: they are killed, and the pod starts again with its first init container,
+ * in the same sandbox and with the same volumes. All of this is derived from the runtime's state, so it survives an
+ * agent restart, and the previous logs are kept.
  */
 import type { RuntimeContainer } from '../runtime/runtime.ts';
 import { isComplete, isOutdated, type PlanInput } from './plan.ts';
@@ -38,8 +37,8 @@ export function withRestartAll(input: Input, isEnding: boolean): ObservedPod {
 }
 
 /**
- * Returns the containers whose exit matches a RestartAllContainers rule and has not been handled yet, except those that
- * the agent stopped itself.
+ * Returns the containers whose exit matches a RestartAllContainers rule and has not been handled yet. Exits caused by
+ * an image change, a resize or the pod's completion do not count.
  */
 function triggersOf(input: Input): RuntimeContainer[] {
   const { pod, observed } = input;

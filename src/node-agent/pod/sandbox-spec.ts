@@ -22,14 +22,14 @@ export function podHostname(pod: WantedPod): string {
 }
 
 /**
- * Returns `hostnameOverride`, or '' if it is not a single line. Earlier releases stored any text, and the value is
- * written to /etc/hosts.
+ * Returns `hostnameOverride`, or '' if it is unset or not a single line. Earlier releases stored any text, and the
+ * value is written to /etc/hosts.
  */
 function overrideOf({ spec: { hostnameOverride = '' } }: WantedPod): string {
   return isOneLine(hostnameOverride) ? hostnameOverride : '';
 }
 
-/** Returns the FQDN for the pod's hosts file, if the pod has a subdomain. */
+/** Returns the pod's FQDN, if it has a subdomain and no `hostnameOverride`. */
 export function podFqdn(pod: WantedPod, clusterDomain: string): string | undefined {
   const { subdomain } = pod.spec;
   if (!subdomain || overrideOf(pod)) return undefined;

@@ -1,7 +1,7 @@
 /**
  * Builds the Service environment variables: `NAME_SERVICE_HOST`, `NAME_SERVICE_PORT[_PORTNAME]`, and the older
- * `NAME_PORT_…` of Docker links. They always cover `default/kubernetes`, and with `enableServiceLinks` also the pod's
- * namespace. Pure.
+ * `NAME_PORT_…` of Docker links. They cover `default/kubernetes`, and with `enableServiceLinks` also the Services of
+ * the pod's namespace. Pure.
  */
 import type { Service } from '../../api/generated/types/core-v1.ts';
 
@@ -9,8 +9,8 @@ const MASTER_NAMESPACE = 'default';
 const MASTER_SERVICE = 'kubernetes';
 
 /**
- * A Service named `kubernetes` in the pod's namespace replaces `default/kubernetes`. Services without a cluster IP are
- * skipped.
+ * With `links`, a Service named `kubernetes` in the pod's namespace replaces `default/kubernetes`. Services without a
+ * cluster IP or without ports are skipped.
  */
 export function serviceEnv(services: Iterable<Service>, namespace: string, links: boolean): Map<string, string> {
   const chosen = new Map<string, Service>();

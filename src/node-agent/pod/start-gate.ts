@@ -1,10 +1,8 @@
 /**
  * Delays the start of cached pods that must not run twice. While a node was off, it may have been deleted or declared
- * out of service, and its pods replaced on other nodes. Only a master knows whether that has happened.
- *
- * The gate opens permanently when a master confirms the node's assignments. It also opens after {@link MASTER_WAIT_MS},
- * so that a node that cannot reach a master still runs its pods, unless a master has refused the node or its
- * certificate.
+ * out of service, and its pods replaced on other nodes. Only a master knows whether that has happened. The gate opens
+ * permanently when a master confirms the node's assignments. It also opens after {@link MASTER_WAIT_MS}, so that a node
+ * that cannot reach a master still runs its pods, unless a master has refused the node or its certificate.
  */
 import { claimNames } from '../../api/meta/pod-claims.ts';
 import { localNodeOf } from '../../api/volume-binding/inventory.ts';
@@ -77,7 +75,10 @@ export class StartGate {
     this.#open('confirmed');
   }
 
-  /** Called when a master rejects the node's credential. The gate then stays closed until {@link confirm}. */
+  /**
+   * Called when a master rejects the node's credential. Unless {@link confirm} was already called, the gate is then
+   * closed until it is.
+   */
   refuse(reason: string): void {
     if (this.#state === 'confirmed' || this.#state === 'refused') return;
     this.stop();
@@ -91,7 +92,8 @@ export class StartGate {
 
   /**
    * Called when a master refuses the node's certificate in TLS. A removed node cannot renew its certificate, so it may
-   * be refused only in this way. The gate then stays closed until {@link confirm} or {@link acceptCertificate}.
+   * be refused only in this way. Unless a master has already confirmed or refused the node, the gate is then closed
+   * until {@link confirm}, or until the timeout that {@link acceptCertificate} restarts.
    */
   refuseCertificate(reason: string): void {
     if (this.#state !== 'waiting' && this.#state !== 'timed-out') return;

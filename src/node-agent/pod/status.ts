@@ -1,6 +1,7 @@
 /**
  * Computes a pod's status from its observed state: phase, conditions and container statuses. Pure. The previous status
- * supplies transition times, a terminal phase, and the state of containers that the runtime has removed.
+ * supplies what cannot be observed, such as transition times, a terminal phase, and the state of containers that the
+ * runtime has removed.
  */
 
 import type { Container, ContainerStatus, PodCondition, PodStatus } from '../../api/generated/types/core-v1.ts';
@@ -48,7 +49,8 @@ export function podStatus(input: StatusInput): PodStatus {
   const initContainerStatuses = (pod.spec.initContainers ?? []).map((c) => containerStatus(input, c, 'init'));
   const containerStatuses = pod.spec.containers.map((c) => containerStatus(input, c, 'regular'));
   const ephemeralContainerStatuses = ephemeralContainers(pod.spec).map((c) => containerStatus(input, c, 'ephemeral'));
-  // A pod that terminated without ever having a sandbox or container gets no container statuses.
+  // A pod that terminated without ever having a sandbox or container gets no statuses for its init and regular
+  // containers.
   const isRejected =
     ending?.kind === 'over' &&
     observed.sandboxes.length === 0 &&
@@ -79,7 +81,8 @@ export function podStatus(input: StatusInput): PodStatus {
 function podPhase(input: StatusInput, init: ContainerStatus[], regular: ContainerStatus[]): string {
   const { pod, observed, ending, previous } = input;
   if (previous?.phase === 'Succeeded' || previous?.phase === 'Failed') return previous.phase;
-  // The phase becomes terminal only when no container runs, because controllers may then start a replacement.
+  // The phase of this ending is reported only when no init or regular container runs, because controllers may then
+  // start a replacement.
   const someRun = [...init, ...regular].some(({ state }) => state?.running);
   if (ending?.kind === 'over' && !someRun) return ending.phase;
   const ended = regular.filter(({ state }) => state?.terminated);
@@ -174,8 +177,8 @@ function resizeConditions({ pod, observed, ending }: StatusInput): PodCondition[
 }
 
 /**
- * Returns the AllContainersRestarting condition. It is true from the exit that triggers a restart of all containers
- * until the first new container is created.
+ * Returns the AllContainersRestarting condition, for pods with a RestartAllContainers rule. It is true from the start
+ * of such a restart until the first new container is created.
  */
 function restartingAll({ pod, observed }: StatusInput, phase: string): PodCondition[] {
   if (![...(pod.spec.initContainers ?? []), ...pod.spec.containers].some(hasRestartAllRule)) return [];
@@ -279,8 +282,8 @@ function containerResources(observed: ObservedPod, { resources = {} }: Container
 }
 
 /**
- * Returns the waiting reason of an exited container that will be restarted; undefined if it restarts immediately or
- * never.
+ * Returns the waiting reason of an exited container that will be restarted; undefined if it will not be, or if its
+ * ordinary restart is due and nothing has failed.
  */
 function restartWait(
   input: StatusInput,

@@ -5,7 +5,7 @@
 import type { Container, Pod, ResourceRequirements } from '../../api/generated/types/core-v1.ts';
 import type { RuntimeContainer, Sandbox } from '../runtime/runtime.ts';
 
-/** A pod as received from a master, which always has these fields. */
+/** A pod that the node should run, from a master or a static manifest. It always has these fields. */
 export interface WantedPod extends Pod {
   readonly metadata: NonNullable<Pod['metadata']> & {
     readonly name: string;
@@ -40,7 +40,10 @@ export interface ProbeVerdict {
   readonly started: boolean;
   /** True if the readiness probe is passing, or there is none. */
   readonly ready: boolean;
-  /** Set when the liveness or startup probe has reached its failure threshold. The container must then be restarted. */
+  /**
+   * The message for the restart, set when the liveness or startup probe has reached its failure threshold. The
+   * container must then be stopped.
+   */
   readonly unhealthy?: string;
   /** The failed probe's own termination grace period. If absent, the pod's applies. */
   readonly graceS?: number;
@@ -81,12 +84,12 @@ export interface ObservedPod {
   /** Newest first. */
   readonly sandboxes: readonly Sandbox[];
   readonly containers: readonly RuntimeContainer[];
-  /** The IPs of the newest sandbox. */
+  /** The IPs of the newest sandbox, or the node's with `hostNetwork`. Empty unless that sandbox is ready. */
   readonly ips: readonly string[];
   /** `waiting` means that an image volume is being pulled. */
   readonly volumes: { readonly state: 'unknown' | 'waiting' | 'ready' } | ({ readonly state: 'failed' } & Failure);
   readonly sandboxFailure: Failure | undefined;
-  /** The image states, by container name. */
+  /** The image states, by container name, or by `volume/NAME` for an image volume. */
   readonly images: ReadonlyMap<string, ImageState>;
   /** The failures to create or start a container, by container name. */
   readonly startFailures: ReadonlyMap<string, Failure>;
@@ -157,7 +160,6 @@ export function isRunning(container: RuntimeContainer | undefined): boolean {
   return container?.state === 'running';
 }
 
-/** Whether the container has exited, for any reason. */
 export function hasEnded(container: RuntimeContainer): boolean {
   return container.state === 'exited';
 }

@@ -33,7 +33,10 @@ export function mayMount({ securityContext: { privileged, capabilities } = {} }:
   return privileged === true || (capabilities?.add ?? []).some((name) => /^(ALL|(CAP_)?SYS_ADMIN)$/i.test(name));
 }
 
-/** Returns one message for each value that the agent ignores. `podDns` reports the ignored resolv.conf values. */
+/**
+ * Returns one message for each host name, file mode and mount propagation that the agent does not apply as written.
+ * `podDns` reports the ignored resolv.conf values.
+ */
 export function ignoredFields(pod: WantedPod): string[] {
   const { hostnameOverride = '', hostAliases = [], volumes = [] } = pod.spec;
   const names = [

@@ -11,7 +11,7 @@ import { IDS_PER_POD, type Runtime, type Sandbox } from '../runtime/runtime.ts';
  */
 export const firstHostIdKey = 'dev.trimast.sandbox.firstHostId';
 
-/** Returns undefined if the sandbox uses the host's user namespace. */
+/** Returns the first host ID of the sandbox's range; undefined if it uses the host's user namespace. */
 export function firstHostIdOf({ annotations }: Pick<Sandbox, 'annotations'>): number | undefined {
   const value = annotations?.[firstHostIdKey];
   return value === undefined ? undefined : Number(value);

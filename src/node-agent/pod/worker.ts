@@ -28,10 +28,11 @@ import { withRestartAll } from './restart-all.ts';
 import { allContainers, type Ending, type ObservedPod, type WantedPod } from './types.ts';
 
 /**
- * The longest sleep of a worker. Timers cannot be set for much longer than 24 days, and waking once an hour is cheap.
+ * The longest timer that a worker sets. Timers cannot be set for much longer than 24 days, and waking once an hour is
+ * cheap.
  */
 const MAX_SLEEP_MS = 3_600_000;
-/** The grace period in which containers can exit before the lease on their volumes expires. */
+/** The grace period of containers that are stopped because the lease on their volumes was not renewed. */
 const LEASE_GRACE_MS = 2_500;
 const RETRY_CPUS_MS = 5_000;
 /**
@@ -64,11 +65,11 @@ export class PodWorker {
   #wakeUp: (() => void) | undefined;
   #woken = false;
   /**
-   * Whether the last observation can be reused: the last step changed nothing in the runtime, and the worker was not
-   * woken since.
+   * Whether the last observation can be reused: the pod is new or the last step changed no sandbox or container, and
+   * the worker was not woken since.
    */
   #isSeenFresh: boolean;
-  /** Resolves when nothing of the pod is left, or the worker was abandoned. */
+  /** Resolves when the pod is no longer assigned and nothing of it is left, or when the worker was abandoned. */
   readonly done: Promise<void>;
 
   /** `isNew` means that the runtime cannot have any state for the pod yet. */
@@ -113,15 +114,12 @@ export class PodWorker {
     return this.#removed;
   }
 
-  /** The last status computed. */
+  /** The last computed status; initially the one in the Pod object. */
   get status(): PodStatus | undefined {
     return this.#report.status;
   }
 
-  /**
-   * The status last sent to the masters; undefined before the first report, and once the pod is removed or reported as
-   * gone.
-   */
+  /** Like `status`, but undefined before the first report, and once the pod is removed or reported as gone. */
   get reported(): PodStatus | undefined {
     return !this.#report.hasTold || this.#removed || this.#reportedGone ? undefined : this.status;
   }
@@ -148,13 +146,15 @@ export class PodWorker {
     this.wake();
   }
 
-  /** Evicts the pod. */
   evict(message: string, graceMs: number): void {
     this.#ending.evicted(message, graceMs);
     this.wake();
   }
 
-  /** Called when an object in the pod's namespace, such as a ConfigMap or Secret, has changed. */
+  /**
+   * Called when something that the pod's configuration or volumes depend on may have changed, such as a ConfigMap, a
+   * Secret or the Pod itself.
+   */
   objectsChanged(): void {
     this.#starts.objectsChanged();
     this.#images.secretsChanged(this.pod);
@@ -292,7 +292,7 @@ export class PodWorker {
     };
   }
 
-  /** Runs admission once, before anything is created for the pod. */
+  /** Runs admission once. A pod that already has a sandbox is admitted without checks. */
   #admit(): void {
     if (this.#isAdmitted || this.#ending.current) return;
     const rejection =

@@ -26,9 +26,9 @@ export interface HandlerTarget {
 
 export interface HandlerResult {
   readonly ok: boolean;
-  /** The reason for a failure, for an event. */
+  /** The text of the event for a failure or a warning. It has no meaning after a plain success. */
   readonly message: string;
-  /** The handler could not be run, so the result says nothing about the container. */
+  /** The container runtime could not run the handler, so the result says nothing about the container. */
   readonly isUnknown?: boolean;
   /** The result counts as a success, but `message` has a warning. */
   readonly isWarning?: boolean;

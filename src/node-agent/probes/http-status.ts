@@ -14,9 +14,12 @@ export interface HttpQuestion {
 
 export interface HttpAnswer {
   readonly status: number;
-  /** Set only for a redirect. */
+  /** The `Location` header, set only for a redirect. */
   readonly location?: string | undefined;
-  /** Set only for a redirect: the part of the body that arrived with the headers. A probe does not wait for more. */
+  /**
+   * Set only for a redirect over plain HTTP: the part of the body that arrived with the headers. A probe does not wait
+   * for more.
+   */
   readonly body?: string | undefined;
 }
 
@@ -34,8 +37,8 @@ export async function httpStatus(question: HttpQuestion, timeoutMs: number): Pro
 }
 
 /**
- * Sends one GET request and returns the response. @throws Error when the request is invalid, the connection fails, or
- * the response times out or is not HTTP
+ * Sends one GET request and returns the status, with the location and the start of the body for a redirect.
+ * @throws Error when the request is invalid, the connection fails, or the response times out or is not HTTP
  */
 export async function httpAnswer(question: HttpQuestion, timeoutMs: number): Promise<HttpAnswer> {
   const { host, port } = question;
@@ -75,7 +78,8 @@ function headOf({ host, port, path, headers }: HttpQuestion): string {
 }
 
 /**
- * Returns undefined if the response is incomplete, and status 0 if it is not HTTP. Interim responses (1xx) are skipped.
+ * Returns undefined if more data is needed, and status 0 if the response is not HTTP. Interim responses (1xx) are
+ * skipped.
  */
 function parseAnswer(answer: string): HttpAnswer | undefined {
   for (let from = 0; ; ) {

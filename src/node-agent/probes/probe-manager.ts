@@ -49,7 +49,7 @@ interface Entry {
 
 const HEALTHY: ProbeVerdict = { started: true, ready: true };
 
-/** The successes and failures of one probe, for metrics. */
+/** The numbers of successful and unsuccessful runs of one probe, for metrics. */
 export interface ProbeCount {
   readonly podUid: string;
   readonly container: string;
@@ -185,8 +185,8 @@ export class ProbeManager {
 }
 
 /**
- * Returns the probes that may run now: only the startup probe until it has succeeded, then the others. A probe in
- * flight is excluded.
+ * Returns the probes that are enabled, whether or not they are due: only the startup probe until it has succeeded, then
+ * the others. A probe in flight is excluded.
  */
 function runnableProbes(states: readonly ProbeState[], inFlight: ReadonlySet<ProbeKind>): ProbeState[] {
   const startup = states.find(({ kind }) => kind === 'startup');

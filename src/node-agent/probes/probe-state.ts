@@ -6,7 +6,9 @@ export type ProbeKind = 'startup' | 'liveness' | 'readiness';
 export interface ProbeState {
   readonly kind: ProbeKind;
   readonly probe: Probe;
-  /** The verdict so far: `unknown` until a threshold is reached for the first time. */
+  /**
+   * The verdict so far: `unknown` until a threshold is reached, unless a success was restored after an agent restart.
+   */
   readonly result: 'unknown' | 'success' | 'failure';
   readonly successes: number;
   readonly failures: number;

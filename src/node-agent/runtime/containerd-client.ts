@@ -55,7 +55,7 @@ export function containerdClient<S extends DescService>(
   );
 }
 
-/** Returns the gRPC status code of an error, or undefined if it is not a gRPC error. */
+/** Returns an error's numeric `code`, which is the status of a gRPC error; undefined if it has none. */
 export function grpcCode(error: unknown): grpc.status | undefined {
   return error instanceof Error && 'code' in error && typeof error.code === 'number' ? error.code : undefined;
 }

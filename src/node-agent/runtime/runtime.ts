@@ -1,10 +1,8 @@
 /**
  * The agent's interface to a container runtime. Implementations: containerd over CRI (`cri/`), hollow nodes
- * (`hollow/`), and a fake in tests.
- *
- * Stop and remove calls are idempotent: they succeed if the target is gone. A call that fails throws
- * {@link RuntimeError} and may be retried. Times are Unix milliseconds. The interface knows nothing of Kubernetes
- * objects beyond names and labels.
+ * (`hollow/`), and a fake in tests. Stop and remove calls are idempotent: they succeed if the target is gone. A call
+ * that fails throws {@link RuntimeError} and may be retried. Times are Unix milliseconds. The interface takes no
+ * Kubernetes API objects.
  */
 
 export type RuntimeErrorCode = 'unavailable' | 'not-found' | 'timeout' | 'image-pull' | 'failed';
@@ -231,7 +229,7 @@ export interface RuntimeContainer extends ContainerSummary {
   readonly imageId: string;
   readonly annotations: Readonly<Record<string, string>>;
   readonly logPath: string;
-  /** Absent if the runtime does not report it. */
+  /** The signal that stops the container. Absent if the runtime does not report it. */
   readonly stopSignal?: string;
   /** The identity of the container's first process. Absent if the runtime does not report it. */
   readonly user?: { readonly uid: number; readonly gid: number; readonly supplementalGroups: readonly number[] };
@@ -275,7 +273,9 @@ export interface RuntimeStatus {
   readonly ready: boolean;
   readonly networkReady: boolean;
   readonly message: string;
-  /** The runtime handlers; empty if the runtime does not report them. The default handler has an empty name. */
+  /**
+   * The runtime handlers; empty or absent if the runtime does not report them. The default handler has an empty name.
+   */
   readonly handlers?: readonly RuntimeHandler[];
   /** Whether the runtime supports `supplementalGroupsPolicy`. Absent if it does not report this. */
   readonly supplementalGroupsPolicy?: boolean;
@@ -331,7 +331,7 @@ export interface Runtime {
   execSync(id: string, command: readonly string[], timeoutMs: number): Promise<ExecResult>;
   /** Returns undefined if the image is not on this host. */
   imageStatus(image: string): Promise<FoundImage | undefined>;
-  /** All images on this machine. */
+  /** Lists the images that the runtime has for pods. */
   listImages(): Promise<RuntimeImage[]>;
   /** Removes the image. Containers that use it keep running. */
   removeImage(id: string): Promise<void>;
@@ -340,13 +340,13 @@ export interface Runtime {
   /** Returns the usage of each container's writable layer, by container ID. */
   writableLayers(): Promise<Map<string, { bytes: number; inodes: number }>>;
   /**
-   * Kills the processes that the runtime lost track of because the runtime itself was killed. Call it periodically.
-   * Absent in runtimes where that cannot happen.
+   * Kills the shim processes that the runtime lost track of because the runtime itself was killed. Call it
+   * periodically. Absent in runtimes where that cannot happen.
    */
   endForgotten?(): Promise<void>;
   /** Makes the runtime write the container's output to a new file, after the old one was renamed. */
   reopenLog(id: string): Promise<void>;
-  /** @throws RuntimeError `image-pull`. */
+  /** @throws RuntimeError `image-pull`, or `unavailable` if the runtime cannot be reached. */
   pullImage(image: string, auth: RegistryAuth | undefined, signal: AbortSignal): Promise<void>;
   /**
    * Reports events until `signal` aborts. It reconnects after a runtime restart, and reports `resync` (with an empty

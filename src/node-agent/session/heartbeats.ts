@@ -1,7 +1,7 @@
 /**
- * Sends liveness heartbeats: one stream to every master, with a small message per interval. A master that does not
- * respond is retried indefinitely. In a large cluster the masters allow a longer interval, which a node uses while it
- * has nothing to report or request.
+ * Sends liveness heartbeats: one stream to every master, with a message per interval. Heartbeats also carry volume
+ * lease requests, unreachable neighbors and image reports. A master that does not respond is retried indefinitely. In a
+ * large cluster the masters allow a longer interval, which a node uses while it has nothing to report or request.
  */
 import { DispatcherService, type HeartbeatResponse } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -33,14 +33,14 @@ export interface LeaseHolder {
 export interface SilenceListener {
   /** Called at every heartbeat interval while the master is silent. */
   silent(address: string): void;
-  /** Called when a dead connection to the master has been replaced. */
+  /** Called when the connection to a silent master has been replaced with a new one. */
   replaced(address: string): void;
 }
 
 interface StreamPace {
   /** The idle heartbeat interval that the master allows. */
   idleIntervalMs: number;
-  /** The time of the next heartbeat, as announced in the last one. */
+  /** The time of the next heartbeat, as announced in the last one, or 0 after `endPauses`. */
   dueMs: number;
 }
 
@@ -62,7 +62,7 @@ export class Heartbeats {
   #intervalMs = DEFAULT_HEARTBEAT_INTERVAL_MS;
   #cancelTimer: (() => void) | undefined;
   #unreachable: readonly string[] = [];
-  /** The digests of the blobs that this node shares. Undefined if it does not share images. */
+  /** The digests of the blobs that this node shares. Undefined until `setContent` is called. */
   #content: ReadonlySet<string> | undefined;
   readonly #answers: () => readonly RegistryAnswer[];
   readonly #reports = new WeakMap<HeartbeatStream, { readonly content: ContentReport; readonly images: ImageReport }>();
@@ -100,7 +100,10 @@ export class Heartbeats {
     this.#intervalMs = intervalMs > 0 ? intervalMs : DEFAULT_HEARTBEAT_INTERVAL_MS;
   }
 
-  /** Returns for how many milliseconds the master has been responding, or 0 if it is not responding now. */
+  /**
+   * Returns for how many milliseconds the master has been responding on its current stream, or 0 if it has not
+   * responded recently.
+   */
   answeredForMs(address: string): number {
     const answered = this.#answeredMs.get(address);
     const nowMs = this.#clock.monotonicMs();
@@ -123,14 +126,17 @@ export class Heartbeats {
   }
 
   /**
-   * Whether any master has not responded since `sinceMs` but does not count as silent yet. {@link isOverloaded} may
-   * then be stale.
+   * Whether any master that has responded on its current stream has not done so since `sinceMs`, but does not count as
+   * silent yet. {@link isOverloaded} may then be stale.
    */
   awaitsAnswerSince(sinceMs: number): boolean {
     return [...this.#answeredMs].some(([address, { last }]) => last < sinceMs && !this.isSilent(address));
   }
 
-  /** Whether the master reported overload in its last response. */
+  /**
+   * Whether the master last reported itself as overloaded on its current stream. A response with a volume lease can set
+   * this state but does not clear it.
+   */
   isOverloaded(address: string): boolean {
     const stream = this.#streams.get(address);
     return stream !== undefined && this.#overloaded.has(stream);

@@ -1,6 +1,6 @@
 /**
  * Tracks which image name resolutions have been reported to one master. It reports all of them first and then only new
- * ones, in bounded parts. Pure.
+ * or changed ones, in bounded parts. Pure.
  */
 import type { RegistryAnswer } from '../images/registry-answer.ts';
 

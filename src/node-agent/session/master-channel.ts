@@ -1,7 +1,8 @@
 /**
- * The connection to one master. To connect, it first tries a plain TCP connection with a short timeout, and then always
- * creates a new gRPC channel. A channel that began connecting during a partition would wait for its next SYN long after
- * the network has recovered. The handshake has a longer timeout, for a master that is merely slow.
+ * The connection to one master. To connect, it first tries a plain TCP connection with a short timeout, and then
+ * creates a new gRPC channel, unless a recent handshake is still in progress. A channel that began connecting during a
+ * partition would wait for its next SYN long after the network has recovered. The handshake has a longer timeout, for a
+ * master that is merely slow.
  */
 import * as grpc from '@grpc/grpc-js';
 import { DispatcherService } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';

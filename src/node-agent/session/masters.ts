@@ -34,7 +34,10 @@ export class Masters {
     return this.#addresses;
   }
 
-  /** Calls `listener` after {@link addresses} has changed. Connections to removed masters are closed by then. */
+  /**
+   * Sets the single listener that is called after the master list has changed. Connections to removed masters are
+   * closed by then.
+   */
   onChange(listener: () => void): void {
     this.#onChange = listener;
   }

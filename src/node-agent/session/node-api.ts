@@ -11,7 +11,10 @@ export interface ObjectName {
   readonly name: string;
 }
 
-/** Every method throws an ApiError if a master refuses the request, and another Error if no master responds. */
+/**
+ * Every method throws an ApiError if a master definitively refuses the request, and another Error if every master is
+ * unreachable or fails transiently.
+ */
 export interface NodeApi {
   get<T extends TypedObject>(resource: GroupVersionResource, name: ObjectName): Promise<T>;
   create<T extends TypedObject>(resource: GroupVersionResource, object: T): Promise<T>;

@@ -1,6 +1,7 @@
 /**
- * Holds status updates until a master acknowledges them: only the latest per pod, in the order of first addition. One
- * batch is in flight at a time, and after a reconnect it is resent before anything newer. Pure.
+ * Holds a node's reports, such as statuses and events, until a master acknowledges them: only the latest per kind and
+ * object, urgent ones first. One batch is in flight at a time, and after a reconnect it is resent before anything
+ * newer. Pure.
  */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { StatusUpdate_Kind, type StatusUpdateSchema } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
@@ -13,7 +14,10 @@ export interface Batch {
 }
 
 export const MAX_BATCH_UPDATES = 500;
-/** Beyond this limit, the oldest events are dropped. Statuses are never dropped. */
+/**
+ * While more delayable updates than this are queued, each new update drops the oldest delayed event. This limit never
+ * drops statuses.
+ */
 export const MAX_PENDING_EVENTS = 1000;
 
 function keyOf({ kind, namespace, name, uid }: StatusUpdateInit): string {

@@ -1,8 +1,7 @@
 /**
- * A timeout that doubles each time it expires, up to four times its base, and resets after a fast response. Pure.
- *
- * An agent that changes masters sends the new master a Hello and every pod status. With a fixed timeout, agents would
- * keep overloaded masters overloaded by moving between them.
+ * A timeout that doubles each time it expires, up to four times its base, and resets after a fast response. Pure. An
+ * agent that changes masters sends the new master a Hello and every pod status. With a fixed timeout, agents would keep
+ * overloaded masters overloaded by moving between them.
  */
 const maxFactor = 4;
 

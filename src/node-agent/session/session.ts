@@ -1,10 +1,8 @@
 /**
  * The node's session with the masters: one stream to one master at a time, with failover when it breaks. Assignments
  * come in and reports go out. Each new session begins with the status of every pod, because the masters may have
- * overwritten them meanwhile.
- *
- * Invariants: a report is forgotten only once it is acknowledged; assignments resume from the last applied revision;
- * without a master, nothing changes on the node.
+ * overwritten them meanwhile. A report that was sent is kept until it is acknowledged or the agent stops. Assignments
+ * resume from the last applied revision, and stay unchanged without a master.
  */
 import { randomUUID } from 'node:crypto';
 import * as grpc from '@grpc/grpc-js';
@@ -38,17 +36,20 @@ import type { RevocationList } from './revocation-list.ts';
 import type { WantedChange, WantedSet } from './wanted-set.ts';
 
 /**
- * Events are sent together once the node has had nothing to report for this long, so that event writes do not slow down
- * pod starts. Statuses are sent at once, except those of starting pods ({@link isStarting}) and those marked as
- * delayable. Updates that arrive while a batch is in flight form the next batch.
+ * Events other than warnings are sent together once the node has had nothing to report for this long, so that event
+ * writes do not slow down pod starts. Statuses are sent at once, except those of starting pods ({@link isStarting}) and
+ * those marked as delayable. Updates that arrive while a batch is in flight form the next batch.
  */
 const REST_DELAY_MS = 500;
-/** The maximum delay of events, even while busy masters request a longer pause. */
+/** The maximum time for which delayable updates are held back, even while busy masters request a longer pause. */
 const MAX_REST_DELAY_MS = 15_000;
 const WELCOME_TIMEOUT_MS = 5_000;
-/** The initial time that the session waits for an acknowledgement before it moves to another master. */
+/** The initial time that the session waits for an acknowledgement before it reconnects, usually to another master. */
 const ACK_TIMEOUT_MS = 10_000;
-/** The longest wait for a Welcome or an acknowledgement while the master is overloaded. */
+/**
+ * The total wait for a Welcome or an acknowledgement after which the timeout is no longer extended for an overloaded
+ * master.
+ */
 const OVERLOAD_TIMEOUT_MS = 120_000;
 /**
  * The share of an overloaded master's sessions that leave it per timeout. If all left at once, they would overload the
@@ -74,7 +75,7 @@ export interface SessionOptions {
   readonly masters: readonly string[] | MasterList;
   readonly credentials: grpc.ChannelCredentials;
   readonly wanted: WantedSet;
-  /** Absent if this node serves no port of its own. */
+  /** Receives the revoked identities that masters send. If absent, they are ignored. */
   readonly revocations?: RevocationList | undefined;
   /** Absent if the node never has volumes that need a lease. */
   readonly volumeLeases?: LeaseHolder | undefined;
@@ -91,8 +92,8 @@ export interface SessionOptions {
   /** Returns the last reported status of each pod that has one. */
   readonly podStatuses: () => Iterable<{ readonly pod: PodRef; readonly status: PodStatus }>;
   /**
-   * Called after the wanted set has applied a message. `complete` means that a master has confirmed the set as
-   * complete.
+   * Called after the wanted set has applied a message. `complete` means that this message had a revision, with which
+   * the master confirms the set as complete.
    */
   readonly onChanges: (changes: readonly WantedChange[], complete: boolean) => void;
   /** Called each time that a master ends a session because it does not accept this node, as after a revocation. */
@@ -139,7 +140,7 @@ export class Session {
   readonly #options: SessionOptions;
   readonly #list: MasterList;
   readonly #masters: Masters;
-  /** The master of the current or last session. */
+  /** The master that sent the most recent Welcome. */
   #address = '';
   /** The master of the open stream, which may not have sent its Welcome yet. */
   #streamAddress = '';
@@ -154,7 +155,7 @@ export class Session {
    */
   #nodeStatusWaiters: { next: (() => void)[]; sent: (() => void)[] } = { next: [], sent: [] };
   #stream: SessionStream | undefined;
-  /** Discards the stream's connection if it is unresponsive, so that the next stream gets a new one. */
+  /** Discards the stream's connection, so that the next stream gets a new one. */
   #distrust: (() => void) | undefined;
   #connectingSinceMs = 0;
   /** When the batch in flight was sent. */
@@ -236,8 +237,9 @@ export class Session {
   }
 
   /**
-   * Returns the node from which to fetch a blob (`sha256:…`), excluding those in `failed`. Undefined if no other node
-   * has it or no master responds. All nodes query the same master for a given blob, as long as it is available.
+   * Returns the node from which to fetch a blob (`sha256:…`), excluding those in `failed`. Undefined if the queried
+   * master knows no such node or no master responds. All nodes query the same master for a given blob, as long as it is
+   * available.
    */
   async findContent(digest: string, failed: readonly string[]): Promise<ContentSource | undefined> {
     const request = { digest: Buffer.from(digest.slice('sha256:'.length), 'hex'), failed: [...failed] };
@@ -248,8 +250,8 @@ export class Session {
   }
 
   /**
-   * Returns the last resolution of a full image name by any node. Undefined if no node has resolved it or no master
-   * responds.
+   * Returns a master's record of the last resolution of a full image name by any node. Undefined if no responding
+   * master has one.
    */
   async findImage(name: string): Promise<RegistryAnswer | undefined> {
     const known = await this.#queryImageState(name, async (client, options) => {
@@ -293,7 +295,10 @@ export class Session {
     return this.#isWelcome;
   }
 
-  /** Requests a service account token from any master. @throws Error from the last master tried */
+  /**
+   * Requests a service account token from any master.
+   * @throws ApiError if a master refuses, or else the error from the last master tried
+   */
   async issueToken(ask: TokenAsk): Promise<Token> {
     const request = { ...ask, expirationSeconds: BigInt(ask.expirationSeconds) };
     const { token, expiresAtMs } = await this.#callAnyMaster((client, options) =>
@@ -302,7 +307,7 @@ export class Session {
     return { token, expiresAtMs: Number(expiresAtMs) };
   }
 
-  /** Tries the masters in this node's order, silent ones last, until one responds. */
+  /** Tries the masters in this node's order, silent ones last, until one succeeds or definitively refuses. */
   async #callAnyMaster<T>(
     ask: (client: DispatcherClient, options: { readonly deadline: number }) => Promise<T>,
   ): Promise<T> {
@@ -326,15 +331,15 @@ export class Session {
   }
 
   /**
-   * Queues a pod's status. The status of a starting pod is sent only if the start is slow, because most pods are
-   * running before a client could read it.
+   * Queues a pod's status. The status of a starting pod is delayed, and skipped if a newer one replaces it, because
+   * most pods are running before a client could read it.
    */
   sendPodStatus(pod: PodRef, status: PodStatus, canWait = false): void {
     const update = { kind: StatusUpdate_Kind.POD_STATUS, ...pod.metadata, object: encode(status) };
     this.#report(update, canWait || isStarting(status));
   }
 
-  /** Reports that the pod has stopped permanently. */
+  /** Reports that a deleted pod has been removed from this node, or that a mirror pod should be deleted. */
   sendPodGone(pod: PodRef): void {
     this.#report({ kind: StatusUpdate_Kind.POD_GONE, ...pod.metadata });
   }

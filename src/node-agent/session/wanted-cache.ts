@@ -1,7 +1,7 @@
 /**
- * Caches state from the masters (the assigned objects, the network state) on disk, so that a restarted agent keeps its
- * pods, DNS and policies without a master. It is one JSON file, replaced atomically and readable only by root. An
- * unreadable file is treated as missing, because the next full update from a master restores everything.
+ * Caches state from the masters (the assigned objects, the network state) in a file, so that a restarted agent keeps
+ * its pods, DNS and policies without a master. Each cache is one JSON file, replaced atomically and readable only by
+ * its owner. An unreadable file is treated as missing, because the next full update from a master restores everything.
  */
 import { type FileHandle, mkdir, open, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -12,7 +12,7 @@ import { jsonPieces } from '../../lib/json-pieces.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { WantedState } from './wanted-set.ts';
 
-/** The delay before a write, which batches changes. */
+/** The default delay before a write, which batches changes. */
 const WRITE_DELAY_MS = 200;
 const FORMAT = 1;
 /** Serialization is split down to this depth: the root, `objects`, and their lists. Deeper values are small. */
@@ -78,7 +78,7 @@ export class WantedCache<S extends object = WantedState> {
       }
       await renameDurably(temporary, this.#path);
     } catch (error) {
-      // The agent works without the cache. Only a restart without masters needs it.
+      // The agent keeps running without the cache, which only its next start reads.
       this.#logger.error({ err: error, path: this.#path }, 'cannot save the cached cluster state');
     }
   }

@@ -68,7 +68,7 @@ export async function stopPodsOnHostShutdown(options: HostShutdownOptions): Prom
   }
 }
 
-/** False without systemd, or if it does not respond. */
+/** Whether systemd reports that the host is stopping. False without systemd, or if it does not respond. */
 async function isHostShuttingDown(): Promise<boolean> {
   if (!existsSync('/run/systemd/system')) return false;
   // The error is ignored, because the exit code is non-zero in every state but "running".

@@ -5,7 +5,10 @@ import { timestampOf } from '../../api/meta/timestamp.ts';
 /** Uses kubelet's exact wording, because controllers may match on it. */
 export const SHUTTING_DOWN = { reason: 'KubeletNotReady', message: 'node is shutting down' } as const;
 
-/** Marks the pod not ready, which removes it from its Services' endpoints. Its containers keep running. */
+/**
+ * Sets the pod's Ready condition to False if it is True, so that Services stop sending it new traffic. The rest of the
+ * status is unchanged.
+ */
 export function notReadyForShutdown(status: PodStatus, nowMs: number): PodStatus {
   const notReady = {
     status: 'False',

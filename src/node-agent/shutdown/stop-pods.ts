@@ -11,7 +11,8 @@ import { stopOrder, stopTermsOf } from './stop-terms.ts';
 
 const progressMs = 5_000;
 /**
- * The minimum cap on the grace period of critical pods, however long the other pods took. `maxGraceMs` still applies.
+ * The cap on critical pods' grace periods is at least this, however long the other pods took, unless `maxGraceMs` is
+ * lower.
  */
 const criticalGraceMs = 30_000;
 
@@ -25,7 +26,8 @@ export interface StopPodsOptions {
   /** Caps the pods' grace periods. */
   readonly maxGraceMs?: number | undefined;
   /**
-   * Called every few seconds with the pods that still run, as `namespace/name`, and the time until the last is killed.
+   * Called every few seconds with the pods that are being stopped, as `namespace/name`, and the time until the last of
+   * their grace periods ends.
    */
   readonly onWaiting?: ((pods: readonly string[], leftMs: number) => void) | undefined;
   readonly onProblem: (pod: string, message: string) => void;

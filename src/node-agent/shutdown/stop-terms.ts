@@ -26,7 +26,7 @@ export function stopTermsFor(pod: WantedPod, { name, lifecycle, ports }: Contain
   };
 }
 
-/** Returns the settings stored on a container. Containers that an earlier version started get the defaults. */
+/** Returns the settings stored on a container, or the defaults if it lacks the annotation. */
 export function stopTermsOf({ annotations }: RuntimeContainer): StopTerms {
   const stored = annotations[annotationKeys.stopTerms];
   return { graceSeconds: defaultGraceSeconds, isCritical: false, ...(stored && JSON.parse(stored)) };

@@ -129,7 +129,7 @@ function podStorage(context: StartContext, parts: NodeParts): NodeAgentOptions['
   });
 }
 
-/** Returns the settings that have an equivalent in kubelet's configuration, under kubelet's names. */
+/** Returns a selection of the agent's settings in the form of a KubeletConfiguration. */
 function kubeletConfiguration(config: AgentConfig, podPidsLimit: number): object {
   return {
     kind: 'KubeletConfiguration',

@@ -1,4 +1,4 @@
-/** Starts the agent's HTTPS server: logs, exec, metrics, volume jobs and image content. */
+/** Starts the agent's HTTPS server, whose endpoints include logs, exec, metrics, volume jobs and image content. */
 
 import { createInspector } from '../../doctor/inspect-host.ts';
 import type { NodeAgent } from '../node-agent.ts';

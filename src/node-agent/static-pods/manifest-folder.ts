@@ -24,9 +24,12 @@ export interface ManifestFolderOptions {
   readonly nodeName: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Called with all pods whenever any has changed. */
+  /** Called with all pods after the first scan, and whenever a pod is added, changed or removed. */
   readonly onChange: (pods: readonly WantedPod[]) => void;
-  /** Called for an invalid or unreadable file, or a duplicate pod. A problem that lasts is reported only once. */
+  /**
+   * Called for a problem such as an invalid or unreadable file, a duplicate pod or too many files. A problem that lasts
+   * is reported only once.
+   */
   readonly onProblem: (message: string) => void;
 }
 
@@ -122,7 +125,10 @@ export class ManifestFolder {
     }
   }
 
-  /** Returns undefined if the path is not a regular file. */
+  /**
+   * Returns undefined if the path is missing or not a regular file. If the file cannot be read, returns the result of
+   * the previous scan, if any.
+   */
   async #manifest(path: string): Promise<Manifest | undefined> {
     const name = path.slice(this.#options.folder.length + 1);
     const before = this.#manifests.get(name);

@@ -1,6 +1,6 @@
 /**
- * Keeps exactly one mirror pod in the API for each static pod, and sends static pods' statuses to their mirrors. It
- * reconciles on every change, and repeats requests that have not taken effect, for example because the namespace is
+ * Keeps exactly one mirror pod in the API for each static pod, and sends each new mirror the current status of its
+ * static pod. It repeats create and delete requests that have not taken effect, for example because the namespace is
  * missing or a policy denies them.
  */
 import type { PodStatus } from '../../api/generated/types/core-v1.ts';
@@ -46,7 +46,10 @@ export class Mirrors {
     return isNews;
   }
 
-  /** Stops reconciling, because workers that end from now on are only abandoned and their pods keep running. */
+  /**
+   * Stops reconciling. When the agent stops, its pod workers end while their pods keep running, so the mirrors must not
+   * be deleted.
+   */
   stop(): void {
     this.#isStopped = true;
     this.#cancelTimer?.();

@@ -1,4 +1,7 @@
-/** Renders `/metrics/cadvisor`: the containers' cgroup usage, with cAdvisor's names and labels. Pure. */
+/**
+ * Renders `/metrics/cadvisor`: the resource usage of the node, its pods and their containers, with cAdvisor's names and
+ * labels. Pure.
+ */
 import type { CgroupUsage, DiskTraffic } from '../cgroups/usage.ts';
 import { type Labels, MetricsText } from './metrics-text.ts';
 import { pressureResources } from './pressure.ts';

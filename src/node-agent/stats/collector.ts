@@ -31,7 +31,7 @@ import type {
 } from './summary.ts';
 
 const SAMPLE_INTERVAL_MS = 15_000;
-/** The first request waits this long for its second sample. */
+/** A request that has to start the sampling waits this long for the second sample. */
 const FIRST_INTERVAL_MS = 1_000;
 /** Sampling stops after this long without a request. */
 const IDLE_AFTER_MS = 300_000;
@@ -55,7 +55,7 @@ export interface CollectorOptions {
   readonly pods: () => Iterable<SampledPod>;
   /** Returns the file system that holds images and writable layers. */
   readonly imageFileSystem: () => Promise<{ readonly path: string; readonly usedBytes: number }>;
-  /** Bytes in the writable layers of running containers, by id. */
+  /** Returns the disk usage of running containers' writable layers, by container ID. */
   readonly writableLayers: () => Promise<ReadonlyMap<string, DiskUsage>>;
   readonly clock: Clock;
 }
@@ -137,7 +137,7 @@ export class StatsCollector {
     return found;
   }
 
-  /** Returns the usage of the running pods' claims, without volumes that do not respond. */
+  /** Returns the state of the running pods' claims. Omits volumes that do not respond in time or provide no state. */
   async claims(): Promise<ClaimUsage[]> {
     return (await Promise.all([...this.#options.pods()].map(({ pod }) => this.#claimsOf(pod)))).flat();
   }
@@ -182,7 +182,10 @@ export class StatsCollector {
     return this.#layers.usages;
   }
 
-  /** Returns the pod's usage of the node's disk, measured at most once per {@link DISK_INTERVAL_MS}. */
+  /**
+   * Returns the disk usage of the pod's local volumes, its logs and the files that the agent keeps for it. Writable
+   * layers are not included. Results are cached for {@link DISK_INTERVAL_MS}.
+   */
   async podDisk(pod: WantedPod): Promise<{ volumes: Map<string, DiskUsage>; logs: DiskUsage; ownBytes: number }> {
     const { storage } = this.#options;
     const volumes = new Map<string, DiskUsage>();

@@ -8,7 +8,10 @@ export interface DiskUsage {
 }
 
 const BLOCK_BYTES = 512;
-/** A pod can create too many files to count. At this limit, the partial result is returned. */
+/**
+ * A pod can create too many files to count. Once this many are counted, no further directory is opened and the partial
+ * result is returned.
+ */
 const MAX_ENTRIES = 1_000_000;
 
 export async function diskUsage(folder: string): Promise<DiskUsage> {

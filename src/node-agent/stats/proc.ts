@@ -51,7 +51,8 @@ export async function readProcesses(): Promise<{ current: number; max: number }>
 }
 
 /**
- * Returns the interfaces in a process's network namespace (`self` for the agent's). Empty if the process has exited.
+ * Returns the interfaces in a process's network namespace (`self` for the agent's), without the loopback. Empty if they
+ * cannot be read, for example because the process has exited.
  */
 export async function readInterfaces(pid: number | 'self'): Promise<InterfaceStats[]> {
   return parseNetDev(await readFile(`/proc/${pid}/net/dev`, 'utf8').catch(() => ''));

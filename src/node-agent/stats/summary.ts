@@ -45,7 +45,7 @@ export interface ContainerStats {
 
 export interface CpuStats {
   readonly time: string;
-  /** The average between the last two samples; absent until there are two. */
+  /** The average between the last two samples. Absent unless both samples include this container, pod or node. */
   readonly usageNanoCores?: number;
   readonly usageCoreNanoSeconds: number;
   readonly psi?: PsiStats;

@@ -11,7 +11,10 @@ import { remoteCommandProtocol } from './spdy-streams.ts';
 
 const maxOutcomeBytes = 64 * 1024;
 
-/** Resolves when the container has exited or the client has disconnected. */
+/**
+ * Resolves when the runtime ends the attachment, for example because the container has exited, or when the client
+ * disconnects.
+ */
 export async function attach(
   runtime: RuntimeStreaming,
   containerId: string,

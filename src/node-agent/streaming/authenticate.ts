@@ -1,6 +1,7 @@
 /**
- * Authenticates and authorizes callers of the agent's HTTPS server: masters, administrators (`system:masters`) and
- * other nodes by certificate, and everyone else by a bearer token with the right permission.
+ * Authenticates and authorizes callers of the agent's HTTPS server. A client certificate must belong to a master, an
+ * administrator (`system:masters`) or another node. Callers without a valid certificate need a bearer token with the
+ * right permission.
  */
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
@@ -12,7 +13,10 @@ import type { TokenCallers } from './token-callers.ts';
 
 const mastersOrganization = 'trimast:masters';
 const allowedOrganizations: ReadonlySet<string> = new Set(['system:masters', mastersOrganization]);
-/** Nodes may only fetch image blobs and volume transfers from each other, and exchange address claims. */
+/**
+ * Nodes may use only the routes for image blobs, volume transfers and address claims. Requests for registry blobs are
+ * authorized separately, in `handle-registry.ts`.
+ */
 const nodesOrganization = 'system:nodes';
 
 /**

@@ -16,7 +16,10 @@ export interface StreamLimits {
   readonly perCaller: number;
 }
 
-/** The limits on concurrent log, exec, attach and port-forward streams. */
+/**
+ * The limits on concurrent requests. Long-running streams such as logs and exec count, and so do short requests such as
+ * `/metrics`.
+ */
 const defaultLimits: StreamLimits = { total: 2_000, perCaller: 500 };
 
 export interface CallersOptions {
@@ -39,7 +42,7 @@ export interface Caller {
 export class Callers {
   readonly #options: CallersOptions;
   readonly #certificates = new Map<Duplex, { readonly name: string; readonly issuedMs: number }>();
-  /** Running requests, with their bearer tokens. */
+  /** The running requests, each with its bearer token, or undefined if the caller used a certificate. */
   readonly #running = new Map<IncomingMessage, string | undefined>();
   readonly #counts = new Map<string, number>();
   readonly #unsubscribe: (() => void) | undefined;

@@ -1,4 +1,7 @@
-/** Closes exec, attach and port-forward connections whose client has disappeared silently. */
+/**
+ * Closes upgraded connections, such as exec and port-forward, that carry no traffic, for example because the client has
+ * disappeared silently.
+ */
 import type { Socket } from 'node:net';
 
 /**

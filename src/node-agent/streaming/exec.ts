@@ -54,7 +54,7 @@ export class ContainerdExecutor implements CommandExecutor {
     this.#logger = logger;
   }
 
-  /** Returns the command's outcome. @throws Error when the command could not be started */
+  /** Returns the command's outcome. @throws Error if the command could not be started, or waiting for it failed */
   async exec(request: ExecRequest, streams: ProcessStreams): Promise<Status> {
     const { containerId } = request;
     const spec = await this.#processSpec(request);

@@ -1,5 +1,5 @@
 /**
- * `GET /containerLogs/NAMESPACE/POD/CONTAINER?follow&previous&tailLines&sinceSeconds&sinceTime&timestamps&limitBytes`
+ * Serves a container's log: `GET /containerLogs/NAMESPACE/POD/CONTAINER`, with the query parameters of `PodLogOptions`.
  */
 import type { ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
@@ -15,7 +15,10 @@ export interface ContainerPath {
   readonly container: string;
 }
 
-/** Resolves when the response has ended. @throws ApiError before anything was written. */
+/**
+ * Resolves when the response has ended. @throws ApiError before anything is written, or the read error if the log fails
+ * after the headers are sent
+ */
 export async function handleLogs(
   pods: PodLookup,
   path: ContainerPath,

@@ -10,7 +10,7 @@ export interface NodePages {
   /** Returns why the node is unhealthy, or undefined if it is healthy. */
   problem(): string | undefined;
   pods(): KubernetesObject[];
-  /** Returns the agent's settings as a KubeletConfiguration, as far as they have an equivalent. */
+  /** Returns a selection of the agent's settings as a KubeletConfiguration. */
   configuration(): object;
   summary(onlyCpuAndMemory: boolean): Promise<object>;
   /** Returns metrics in the Prometheus text format. */

@@ -14,8 +14,8 @@ export interface RestartAnswer {
 }
 
 /**
- * POST restarts the agent, and GET only reports its state. `restart` throws if the agent could not start again. @throws
- * ApiError
+ * POST restarts the agent; with `onlyIfOutdated=true`, only if it is outdated. GET only reports its state. `restart`
+ * throws if the agent could not start again. @throws ApiError
  */
 export function handleRestart(
   restart: (() => void) | undefined,

@@ -1,4 +1,4 @@
-/** Exec, attach and port-forward on an upgraded connection. */
+/** Handles requests that upgrade the connection: exec, attach, port-forward and TCP tunnels to pods. */
 import { ApiError, type Status } from '../../api/status.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { ContainerTarget, PodLookup } from '../pod-lookup.ts';

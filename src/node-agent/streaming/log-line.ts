@@ -85,12 +85,15 @@ export class LogFormatter {
     return output.subarray(0, written);
   }
 
-  /** Resets the buffer for the next file. */
+  /** Discards a buffered unfinished line, before the next file is read. */
   startFile(): void {
     this.#pending = Buffer.alloc(0);
   }
 
-  /** Writes one line, and returns the next output offset. A line that is not in the CRI format is copied unchanged. */
+  /**
+   * Writes one line, unless it is older than `sinceMs`, and returns the next output offset. A line that is not in the
+   * CRI format is copied unchanged.
+   */
   #write(input: Buffer, start: number, end: number, output: Buffer, at: number): number {
     const afterTimestamp = spaceIn(input, start, end);
     const afterStream = spaceIn(input, afterTimestamp + 1, end);

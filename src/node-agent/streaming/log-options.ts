@@ -1,4 +1,4 @@
-/** Parses the query of a log request (`PodLogOptions`), with the same validation as Kubernetes. */
+/** Parses and validates the query of a log request (`PodLogOptions`). */
 import { ApiError, type StatusCause } from '../../api/status.ts';
 
 export interface LogOptions {

@@ -134,7 +134,10 @@ async function openAhead(path: string, current: FileHandle, ahead: FileHandle[])
   }
 }
 
-/** Opens the file that follows `current`: the live file, or one that has been rotated in the meantime. */
+/**
+ * Opens the file that follows `current`: the live file, or one that has been rotated in the meantime. Returns undefined
+ * if `current` is still the live file, or the next cannot be opened yet.
+ */
 async function openRotated(path: string, current: FileHandle): Promise<FileHandle | undefined> {
   const [there, here] = await Promise.all([stat(path).catch(() => undefined), current.stat()]);
   if (!there || there.ino === here.ino) return undefined;

@@ -21,7 +21,7 @@ const finerThanProxy: Readonly<Partial<Record<NodePage, string>>> = {
   configz: 'configz',
 };
 
-/** Returns undefined for paths that kubelet does not have. No token grants access to those. */
+/** Returns undefined for routes that require a client certificate. No token grants access to those. */
 export function accessTo(route: Route, method = 'GET'): NodeAccess | undefined {
   const verb = verbs[method] ?? method.toLowerCase();
   switch (route.kind) {

@@ -16,7 +16,10 @@ export interface ProcessStreams {
   readonly stdin: Readable | undefined;
   readonly stdout: Writable | undefined;
   readonly stderr: Writable | undefined;
-  /** Calls `listener` with the last known terminal size, and with every later one. */
+  /**
+   * Calls `listener` with the last known terminal size, if any, and with every later one. It replaces any previous
+   * listener.
+   */
   onResize(listener: (size: TerminalSize) => void): void;
   /** Aborts when the client is gone. */
   readonly signal: AbortSignal;
@@ -37,8 +40,8 @@ export interface StreamSelection {
 export const streamBufferBytes = 64 * 1024;
 
 /**
- * While the process does not read its input, the connection is not read either, so its closing goes unnoticed. Pings
- * detect a dead client within a few intervals.
+ * The interval between pings to the client. While the process does not read its input, the connection is not read
+ * either, so its closing goes unnoticed. Pings detect a dead client within a few intervals.
  */
 export const pingIntervalMs = 15_000;
 

@@ -14,8 +14,8 @@ import type { LogOptions } from './log-options.ts';
 const lineFeed = 0x0a;
 
 /**
- * Yields the formatted output of all log files in `folder`. @throws ENOENT if a file or the directory has been deleted
- * meanwhile
+ * Yields the formatted output of the log files in `folder`, limited by `options`. @throws ENOENT if a file or the
+ * directory has been deleted meanwhile
  */
 export async function* readRemovedLog(
   folder: string,

@@ -44,7 +44,7 @@ const nodePages = [
 
 const containerKinds = { containerLogs: 'logs', exec: 'exec', attach: 'attach' } as const;
 
-/** @throws ApiError `NotFound` for any other path, `BadRequest` for one that cannot be decoded. */
+/** @throws ApiError `NotFound` for an unknown path, `BadRequest` for invalid percent-encoding or an invalid port. */
 export function parseRoute(url: string): Route {
   const mark = url.indexOf('?');
   const path = mark < 0 ? url : url.slice(0, mark);

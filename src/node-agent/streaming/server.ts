@@ -1,6 +1,6 @@
 /**
- * The agent's HTTPS server. It serves the logs and streams of this node's pods to the masters, and to callers with an
- * authorized token. These paths are the same as kubelet's:
+ * The agent's HTTPS server. Masters and administrators may use every path, while other nodes and callers with a token
+ * may use only some (see `authenticate.ts`). The main paths that it shares with kubelet:
  *
  *   GET /healthz, /pods, /configz, /stats/summary, /metrics, /metrics/resource, /metrics/cadvisor, /metrics/probes
  *   GET /logs/PATH, /logs/?query=SERVICE
@@ -16,7 +16,7 @@
  *   GET /content/DIGEST                         an image blob, for other nodes
  *   POST /addresses                             claims on load balancer addresses, between nodes
  *   POST /volumeJobs/ID, GET /volumeImage/ID    volume backups and moves (`../volume-jobs`)
- *   /v2/…                                       the built-in image registry, forwarded to a master
+ *   /v2/…                                       the built-in image registry; a master checks the credentials
  *   /registry/…                                 that registry's blobs (`src/registry/blobs/node-server.ts`)
  *   GET /doctor, /firewall                      checks of this host (`src/doctor`)
  *   GET, upgraded: /connect/NAMESPACE/POD/PORT  a raw TCP connection
@@ -77,7 +77,9 @@ export interface StreamingServerOptions extends CallersOptions {
   readonly port: number;
   readonly certificates: ReloadingCertificates;
   readonly pods: PodLookup;
-  /** The idle timeout for exec, attach and port-forward. If absent, there is none. */
+  /**
+   * The idle timeout for upgraded connections: exec, attach, port-forward and TCP tunnels. If absent, there is none.
+   */
   readonly idleTimeoutMs?: number | undefined;
   /**
    * Provides `/pods`, `/configz`, `/stats/summary` and the metrics. If absent, those return 404 and `/healthz` always
@@ -119,7 +121,9 @@ export interface StreamingServer {
   close(): Promise<void>;
 }
 
-/** Resolves once the server is listening. Rejects when the address cannot be bound or a TLS file cannot be read. */
+/**
+ * Resolves once the server is listening. Rejects if it cannot start, for example because the address cannot be bound.
+ */
 export async function startStreamingServer(options: StreamingServerOptions): Promise<StreamingServer> {
   const { pods, tokens, logger } = options;
   const ownBackend =
@@ -130,7 +134,8 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
 
   const server = createServer({
     ...options.certificates.current,
-    // A caller without a certificate gets a 401 rather than a broken handshake.
+    // The client certificate is optional in the handshake, so that a caller without one can send a bearer token, or
+    // gets a 401 instead of a TLS error.
     requestCert: true,
     rejectUnauthorized: false,
     ...serverTls(),

@@ -121,7 +121,7 @@ function stdinOf(socket: WebSocket): Readable {
       callback(error);
     },
   });
-  // stdin fails only when the connection does. Terminating the connection aborts `signal`.
+  // An error on stdin terminates the connection, which aborts `signal`.
   stdin.on('error', () => socket.terminate());
   return stdin;
 }

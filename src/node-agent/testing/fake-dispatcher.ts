@@ -23,7 +23,7 @@ export class FakeDispatcher {
   readonly hellos: Hello[] = [];
   readonly updates: { kind: StatusUpdate_Kind; name: string; uid: string; object: unknown }[] = [];
   heartbeats = 0;
-  /** Reported in heartbeat responses. */
+  /** This field and `idleIntervalMs` are sent in each heartbeat response. */
   overloaded = false;
   idleIntervalMs = 0;
   /** The `nextMs` of the latest heartbeat. */

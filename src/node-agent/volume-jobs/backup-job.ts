@@ -16,7 +16,10 @@ import { type RepositoryContext, type ResticJobContext, requireDirectory, restic
 const vanished = /(no such file or directory|"Err":2\})$/;
 const someUnread = /at least one source file could not be read/;
 
-/** Calls `read` with the volume's data. What `read` reads is a valid backup only if the returned promise resolves. */
+/**
+ * Calls `read` with the volume's data. The data that `read` copies is a valid backup only if the outer promise
+ * resolves.
+ */
 export type WithSource = <T>(read: (source: BackupSource) => Promise<T>) => Promise<T>;
 
 export function backUp(job: JobRequests['backup'], context: ResticJobContext): Promise<JobResults['backup']> {

@@ -37,9 +37,9 @@ const annotated = (key: keyof typeof sourceAnnotations, value: string) => `${sou
 const orLive = `or give the claim's pod a backup hook that dumps the data and annotate the claim with ${annotated('consistency', 'live')}`;
 
 /**
- * Calls `read` with the volume's data. What `read` reads is a valid backup only if the returned promise resolves. A
- * `live` backup is made only if the claim requests it, and never as a fallback, because inconsistent copies of a
- * database would displace its good backups.
+ * Calls `read` with the volume's data. The data that `read` copies is a valid backup only if the outer promise
+ * resolves. A `live` backup is made only if the claim requests it, and never as a fallback, because inconsistent copies
+ * of a database would displace its good backups.
  */
 export async function withBackupSource<T>(
   job: JobRequests['backup'],

@@ -22,7 +22,7 @@ export interface HookRun {
   readonly sparesDaemons?: boolean | undefined;
 }
 
-/** Resolves to whether all of the run's processes are gone. */
+/** Kills the run's processes, except for spared daemons, and resolves to whether they are gone. */
 export async function endHookProcesses(run: HookRun): Promise<boolean> {
   const { containerId, variable, pid: leader, sparesDaemons } = run;
   const hasVariable = async (pid: number) => (await readProcessFile(pid, 'environ')).split('\0').includes(variable);

@@ -1,7 +1,7 @@
 /**
  * Runs the pre and post hooks of a volume backup. A pre hook may lock a database, so its post hook is saved to disk
- * first and runs even after a failure or an agent restart. The only exception is a failed hook that cannot be killed:
- * no further hook starts in its container.
+ * first and is attempted even after a failure or an agent restart. While a failed hook cannot be killed, no further
+ * hook starts in its container.
  */
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * The stream format for copying a volume image to another node. Chunks of zeros are left out, so the receiver's image
- * must start as zeros.
+ * The stream format for copying a volume image to another node. Most chunks of zeros are left out, so the receiver's
+ * image must start as zeros.
  *
  *   stream  = frame* end
  *   frame   = offset (8 bytes) length (4 bytes, not 0) data

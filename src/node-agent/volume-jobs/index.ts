@@ -1,4 +1,7 @@
-/** The node's side of volume backups, restores and moves. The protocol is in `src/backup/volumes/jobs.ts`. */
+/**
+ * The node's side of volume backups, restores, moves and repository maintenance. The protocol is in
+ * `src/backup/volumes/jobs.ts`.
+ */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';

@@ -1,6 +1,6 @@
 /**
- * Maintains a backup repository: opens it and determines which cluster owns it. If this cluster does, the job then
- * checks the data, expires backups and prunes.
+ * Maintains a backup repository: opens it and determines which cluster owns it. If this cluster does, the job runs the
+ * steps that its order requests: checking the data, expiring backups and pruning.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -104,7 +104,10 @@ async function listPacks(options: ResticOptions): Promise<string[]> {
   return (await runRestic(['list', 'packs', '--no-lock'], options)).split('\n').filter(Boolean);
 }
 
-/** Checks the structure and a part of the data. Returns the errors, or an empty string. */
+/**
+ * Checks the repository's structure and one part of its data, chosen by `turn`. Reads all data if `turn` is `all` or
+ * the repository is small. Returns the errors found, or an empty string.
+ */
 async function findDamage(turn: number | 'all', options: ResticOptions): Promise<string> {
   const parts = Math.min(maxParts, Math.ceil((await listPacks(options)).length / packsPerCheck));
   const data = turn === 'all' || parts <= 1 ? '--read-data' : `--read-data-subset=${(turn % parts) + 1}/${parts}`;
@@ -178,7 +181,9 @@ function reservePath({ repository }: ResticOptions): string | undefined {
   return repository.url.startsWith('/') ? join(repository.url, reserve.name) : undefined;
 }
 
-/** Runs an operation. If the repository is full, deletes the reserve and retries. */
+/**
+ * Runs an operation. If a directory repository is full and still has its reserve, deletes the reserve and retries once.
+ */
 async function withReserve<T>(options: ResticOptions, run: () => Promise<T>): Promise<T> {
   return run().catch(async (error: Error) => {
     const path = reservePath(options);

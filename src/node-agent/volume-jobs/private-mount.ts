@@ -1,15 +1,19 @@
 /**
- * Mounts an image for restic in a private mount namespace. Every job uses the same path, by which restic finds the
- * previous backup. The mount disappears with the process, even if the agent is killed.
+ * Exposes an image, or a mounted volume's files, to restic in a private mount namespace. The data always appears at the
+ * same path, by which restic finds the previous backup. The mount disappears with the process, even if the agent is
+ * killed.
  */
 import { deviceEntry, volumeEntry } from '../../backup/volumes/catalog.ts';
 import { dependentCommand } from '../../lib/process/dependent-process.ts';
 import { deviceId, type MountedVolume } from '../../storage/local/loop-devices.ts';
 
-/** A snapshot is a private copy, and is mounted writable so that its journal can be replayed. */
+/** These options mount writable. A snapshot is a private copy, so its journal can be replayed. */
 const mountOptions = 'loop,nosuid,nodev,noexec,noatime,nodiscard,noinit_itable';
 
-/** Rejects symbolic links whose target is not UTF-8, because restic before 0.16 silently replaces such bytes. */
+/**
+ * With restic 0.14 or 0.15, rejects symbolic links whose target is not UTF-8, because those versions silently replace
+ * such bytes.
+ */
 const refuseLinksNotUtf8 = `
 if find ${volumeEntry} -type l -printf '%l\\0' | LC_ALL=C.UTF-8 grep -zaqxv '.*' &&
   restic version | grep -q '^restic 0\\.1[45]\\.'; then

@@ -6,7 +6,9 @@ import type { Transfers } from '../../storage/local/transfers.ts';
 import type { HookRunner } from './hook-runner.ts';
 import type { JobControl } from './job-table.ts';
 
-/** The timeout of one restic command, so that a job that hangs does not block the node's other backups forever. */
+/**
+ * The default timeout of one restic command, so that a job that hangs does not block the node's other backups forever.
+ */
 const longTimeoutMs = 48 * 3_600_000;
 
 export interface RepositoryContext extends JobControl {

@@ -1,6 +1,6 @@
 /**
- * Starts the CSI driver for volumes on this node's disks. It registers like any other driver, and the agent has no
- * special handling for it.
+ * Starts the CSI driver for volumes on this node's disks. It registers, and its volumes are mounted, like those of any
+ * other driver. Only backups, restores and moves use it directly, through `transfers`.
  */
 import { join } from 'node:path';
 import type { Logger } from '../../lib/logger.ts';

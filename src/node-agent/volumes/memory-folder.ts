@@ -1,7 +1,7 @@
 /**
- * Keeps pods' secrets and tokens in memory, never on the node's disk. One tmpfs serves the whole node, as
- * `ROOT/<uid>/<volume>`, and a symlink in the pod's directory points there. The tmpfs outlives the agent, and is
- * refilled after a reboot.
+ * Keeps pods' Secret, projected and downward API volumes on a tmpfs instead of the node's disk. One tmpfs serves the
+ * whole node, as `ROOT/<uid>/<volume>`, and a symlink in the pod's directory points there. The tmpfs outlives the
+ * agent, and is refilled after a reboot.
  */
 import { chmod, lstat, mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';

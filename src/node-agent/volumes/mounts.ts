@@ -31,10 +31,13 @@ export interface Mounter {
   isMounted(target: string): Promise<boolean>;
   /**
    * Unmounts `target`, with force if the first attempt times out, as with an unreachable server.
-   * @throws Error when the mount is in use.
+   * @throws Error if that fails, for example because the mount is in use
    */
   unmount(target: string): Promise<void>;
-  /** Returns the mount points below a directory, innermost first. A point with two mounts is listed twice. */
+  /**
+   * Returns the mount points below a directory, the most recently mounted first. A point with two mounts is listed
+   * twice.
+   */
   below(folder: string): Promise<string[]>;
   /** Returns all mount points of the directory that is mounted at `target`, including `target` itself. */
   alike(target: string): Promise<string[]>;

@@ -23,7 +23,7 @@ export async function giveToGroup(folder: BytePath, group: number, onlyIfRootDif
   if (!(onlyIfRootDiffers && isGiven(root, group))) await giveEntry(folder, group);
 }
 
-/** Returns the fsGroup that was applied to the volume, if any. */
+/** Returns the directory's group if its setgid bit is set, which is taken to mean that this fsGroup was applied. */
 export async function groupOfVolume(folder: BytePath): Promise<number | undefined> {
   const { gid, mode } = await lstat(folder);
   return (mode & SET_GROUP) === 0 ? undefined : gid;

@@ -23,14 +23,20 @@ export interface PayloadFile {
 export type Payload = Map<string, PayloadFile>;
 
 export interface VolumeObjects extends PodObjects {
-  /** The files of `clusterTrustBundle` and `podCertificate` sources. Absent on hollow nodes. */
+  /**
+   * The files of `clusterTrustBundle` and `podCertificate` sources. Absent if the volume has no such source, and on
+   * hollow nodes.
+   */
   readonly certificates?: ReadonlyMap<VolumeProjection, ReadonlyMap<string, string>> | undefined;
 }
 
 const DEFAULT_MODE = 0o644;
 const MAX_PATH_BYTES = 4096;
 
-/** Returns undefined for other kinds of volume. @throws MissingObjectError when a required object or key is missing. */
+/**
+ * Returns the volume's files, or undefined for other kinds of volume. @throws MissingObjectError if a required object,
+ * key or token is missing, or Error, for example for an invalid path
+ */
 export function volumePayload(volume: Volume, context: FieldContext, objects: VolumeObjects): Payload | undefined {
   const files = filesOf(volume, context, objects);
   // Keeps only the permission bits, because the files usually belong to root and a stored pod may request setuid.
@@ -73,7 +79,10 @@ function tokenFile(
   return credentialFiles([[source.path, token]], mode, context);
 }
 
-/** As in kubelet, the files get mode 0600 if all containers set the same `runAsUser` or the pod has an fsGroup. */
+/**
+ * Builds token, certificate and trust bundle files. As in kubelet, they get mode 0600 if all containers have the same
+ * `runAsUser` or the pod has an fsGroup.
+ */
 function credentialFiles(texts: Iterable<readonly [string, string]>, mode: number, { pod }: FieldContext): Payload {
   const owner = commonUser(pod);
   const isPrivate = owner !== undefined || pod.spec.securityContext?.fsGroup !== undefined;

@@ -1,7 +1,7 @@
 /**
  * Manages a pod's files on the node: its logs, and below `ROOT/<uid>/` the paths `volumes/<name>`,
  * `subpaths/<container>/<n>`, `etc-hosts` and `termination/<container>/<attempt>`. Volumes with secrets are symlinks
- * into a tmpfs. There is no separate state: a restarted agent finds everything by these paths.
+ * into a tmpfs. This module keeps no index: a restarted agent finds a pod's files by these paths.
  */
 
 import { readlinkSync } from 'node:fs';
@@ -70,7 +70,9 @@ export interface PodStorage {
    * @throws Error when the path leads out of the volume.
    */
   volumeFile(pod: WantedPod, volume: string, path: string): Promise<string | undefined>;
-  /** Returns one container's mounts, and creates its termination message file and the pod's hosts file. */
+  /**
+   * Returns one container's mounts. Creates the subPath mounts, termination message file and hosts file that they need.
+   */
   mounts(request: MountRequest): Promise<Mount[]>;
   /** Returns the container's `volumeDevices`. @throws Error unless each is a claim's block device or a hostPath */
   devices(pod: WantedPod, container: Container): Promise<Device[]>;
@@ -87,9 +89,12 @@ export interface PodStorage {
   /** Returns the paths outside its volumes that the pod can write to: its termination messages and its hosts file. */
   ownFiles(podUid: string): readonly string[];
   logDirectory(pod: { readonly namespace: string; readonly name: string; readonly uid: string }): string;
-  /** Removes the log and the termination message of one run of a container. */
+  /**
+   * Removes the termination message of one run of a container, and those of its log files that the log shipper does not
+   * need.
+   */
   removeRun(pod: PodRef, container: string, attempt: number): Promise<void>;
-  /** Removes all of a pod's files, logs and mounts. */
+  /** Removes a pod's mounts, files and log directory. The log shipper is told first, and may keep the logs. */
   remove(pod: { readonly namespace: string; readonly name: string; readonly uid: string }): Promise<void>;
   /** Returns the pods that have files on disk. Namespace and name are empty for a pod without a log directory. */
   list(): Promise<{ namespace: string; name: string; uid: string }[]>;
@@ -412,8 +417,8 @@ class DiskStorage implements PodStorage {
   }
 
   /**
-   * Whether the runtime must relabel the volume for SELinux. False for host paths, images, and file systems whose label
-   * comes from a mount option.
+   * Whether the runtime must relabel the volume for SELinux. False without SELinux, and for host paths, images, NFS,
+   * and file systems that store no per-file labels, such as those mounted with `context`.
    */
   async #isRelabeled(podUid: string, volume: Volume): Promise<boolean> {
     const { seLinux } = this.#options;

@@ -40,7 +40,7 @@ interface Held extends Token {
   readonly refreshAtMs: number;
   /** The issue time by this node's clock or the master's, whichever is later. */
   readonly issuedMs: number;
-  /** Monotonic time of the last request; absent for a token from the disk. */
+  /** The monotonic time of the last request. Absent for a token from the disk until its first renewal attempt. */
   readonly requestedMs?: number;
 }
 
@@ -48,7 +48,7 @@ const defaultSeconds = 3_600;
 /** A token is renewed after this fraction of its lifetime, as in kubelet, and after a day at the latest. */
 const refreshShare = 0.8;
 const maxAgeMs = 24 * 3_600_000;
-/** The retry delay after a failure to renew a token that is still valid. */
+/** The delay before another renewal attempt, for example after a failure to renew a token that is still valid. */
 const retryMs = 30_000;
 /** The longest timer delay, so that a correction of the clock is noticed within this time. */
 const maxTimerMs = 60_000;

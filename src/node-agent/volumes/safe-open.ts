@@ -13,7 +13,7 @@ import { join, sep } from 'node:path';
  */
 export const O_PATH = 0o10000000;
 
-/** The size limit of files that the agent reads for a pod. */
+/** The size limit of a file that {@link readInside} reads. */
 const MAX_READ_BYTES = 1024 * 1024;
 
 /** Returns a path to an open file that other processes can use too, as long as the handle stays open. */

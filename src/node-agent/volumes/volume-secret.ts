@@ -1,6 +1,6 @@
 /**
- * Reads the Secret that a PersistentVolume refers to. The node authorizer allows only the Secrets of volumes that this
- * node's pods use.
+ * Reads the Secret that a PersistentVolume refers to. The node authorizer allows this only if a pod on this node needs
+ * the Secret.
  */
 import type { Secret } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

@@ -15,7 +15,7 @@ const maxAnswerBytes = 1 << 20;
 /**
  * `address` is the host:port of a master's API or gRPC listener.
  *
- * @throws Error with the master's message, or the reason why the connection failed
+ * @throws Error with the master's message, or with the reason why no valid response arrived
  */
 export async function askMaster<T>(address: string, pems: IdentityPems, path: string, question?: object): Promise<T> {
   const colon = address.lastIndexOf(':');

@@ -1,7 +1,7 @@
 /** Decides when a certificate is due for renewal. Pure. */
 import type { X509Certificate } from 'node:crypto';
 
-/** Renewal starts after this share of the lifetime, which leaves a third for retries. */
+/** Renewal starts after this share of the lifetime plus jitter, which leaves up to a third for retries. */
 const renewAfterShare = 2 / 3;
 /** The maximum jitter as a share of the lifetime, so that members created together do not all renew at once. */
 const spreadShare = 1 / 12;

@@ -45,7 +45,7 @@ export interface KeeperOptions {
   readonly logger: Logger;
   /** Called after a certificate or CA file changed. */
   readonly onChange?: () => void;
-  /** Called when a certificate is due and no master has renewed it. */
+  /** Called after each failed attempt to report or renew while the certificate is due for renewal. */
   readonly onRenewalFailure?: () => void;
 }
 

@@ -13,7 +13,7 @@ export interface ReportAnswer {
   /** The CAs that the member should trust, as PEM. `drop` lists the fingerprints of those to remove. */
   readonly trust: string;
   readonly drop: readonly string[];
-  /** Whether to renew the certificate now, before it is due, because its CA is being replaced. */
+  /** Whether to renew the certificate now, even if it is not due, for example because its CA is being replaced. */
   readonly renew: boolean;
   /** The delay until the next report. */
   readonly againMs: number;

@@ -28,8 +28,9 @@ export function refreshKubeconfig(path: string, files: CertificateFiles): boolea
     writeDurably(path, text, 0o600);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error;
-    // A master that runs under its own account can write the file but not its directory, so the file is overwritten in
-    // place. Blank lines cover the rest of the old content, so that the YAML stays valid until the file is truncated.
+    // A master that runs under its own account may have write access to the file but not to its directory. The file is
+    // then overwritten in place. Blank lines cover the rest of the old content, so that the YAML stays valid until the
+    // file is truncated.
     const padding = '\n'.repeat(Math.max(0, Buffer.byteLength(before) - Buffer.byteLength(text)));
     writeFileSync(path, text + padding, { flag: 'r+', flush: true });
     truncateSync(path, Buffer.byteLength(text));

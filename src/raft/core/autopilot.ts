@@ -1,9 +1,9 @@
 /**
- * Plans the leader's automatic membership changes: a learner that was added for promotion becomes a voter once it has
- * stayed caught up for a while. The function is pure; the node loop calls it periodically and proposes the result.
- *
- * A voter is removed only if the operator named it. A dead voter may be back in a minute, and only the operator can
- * know that it will not.
+ * Plans the leader's automatic membership changes: a learner that was added for promotion or as a replacement becomes a
+ * voter once it has stayed caught up for a while. The function is pure; the node loop calls it periodically and
+ * proposes the result.
+ *  The autopilot removes a voter only if a `replace` change named it. A dead voter may be back in a minute, and only
+ *  the operator can know that it will not.
  */
 import { isJoint } from './configuration.ts';
 import type { Configuration, MembershipChange } from './types.ts';

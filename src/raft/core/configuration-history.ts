@@ -25,7 +25,7 @@ export class ConfigurationHistory {
     return this.#placed.at(-1)!;
   }
 
-  /** Returns the configuration that was in effect at `index`. */
+  /** Returns the configuration that was in effect at `index`, or the oldest one kept if `index` precedes them all. */
   at(index: number): PlacedConfiguration {
     const { current } = this;
     if (current.index <= index) return current;

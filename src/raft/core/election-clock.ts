@@ -8,7 +8,7 @@
  */
 import { adaptedElectionTicks, roundTripsPerElection } from './round-trips.ts';
 
-/** The timeout is at least this multiple of the longest recent silence. */
+/** The timeout is stretched to this multiple of the longest recent silence, within the limit of `maxSilenceStretch`. */
 const silenceFactor = 2;
 /** The maximum factor by which silences stretch the timeout, so that a dead leader is still detected. */
 const maxSilenceStretch = 6;
@@ -98,7 +98,8 @@ export class ElectionClock {
   }
 
   /**
-   * Whether less than the minimum timeout has passed, so that the leader is still presumed alive (dissertation, 9.6).
+   * Whether less than the minimum timeout has passed since the timer was restarted. During that time, a leader is
+   * presumed alive (dissertation, 9.6).
    */
   get fresh(): boolean {
     return this.#elapsed < this.range[0];

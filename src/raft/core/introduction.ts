@@ -36,7 +36,10 @@ export class Introduction {
     if (this.#ticksLeft > 0) this.#ticksLeft--;
   }
 
-  /** Records a peer's report. `certainty` is undefined if the peer's process is known not to be running. */
+  /**
+   * Records a peer's report. `certainty` is undefined if the peer's process is known not to be running, or if the peer
+   * runs an older version that reports none.
+   */
   meet(id: number, certainty?: Certainty): void {
     this.#met.add(id);
     if (!certainty) return;

@@ -4,14 +4,14 @@ import type { RoundTrips } from './round-trips.ts';
 import type { OutgoingFields } from './types.ts';
 
 export interface RaftLimits {
-  /** The maximum bytes of commands in one append message; default 1 MiB. A single entry may exceed it. */
+  /** The maximum bytes of entries in one append message; default 1 MiB. A single entry may exceed it. */
   readonly maxMessageBytes: number;
   /** The limits on in-flight appends to one follower; defaults 64 messages and 8 MiB. */
   readonly maxInflightMessages: number;
   readonly maxInflightBytes: number;
   /** The maximum bytes proposed but not committed, beyond which `propose` refuses. Default 64 MiB. */
   readonly maxUncommittedBytes: number;
-  /** The maximum bytes of committed commands in one `ready`; default 4 MiB. */
+  /** The maximum bytes of committed entries in one `ready`; default 4 MiB. A single entry may exceed it. */
   readonly maxCommittedBytes: number;
   /** The maximum number of reads waiting for the leader's first commit or for a heartbeat round; default 4,096. */
   readonly maxPendingReads: number;

@@ -43,7 +43,7 @@ export class Leader {
   #waitingTicks = 0;
   #transferee = 0;
   #transferElapsed = 0;
-  /** Whether the committed configuration excludes this member. */
+  /** Whether the committed configuration no longer has this member as a voter. */
   #removed = false;
 
   constructor(host: LeaderHost, term: number, heartbeatTicks: number) {
@@ -74,7 +74,9 @@ export class Leader {
     return this.replicator.wanted || this.#readOnly.queuedCount > 0;
   }
 
-  /** Whether the committed configuration excludes this member. The caller must then flush and step down. */
+  /**
+   * Whether the committed configuration no longer has this member as a voter. The caller must then flush and step down.
+   */
   get removed(): boolean {
     return this.#removed;
   }
@@ -275,7 +277,10 @@ export class Leader {
     this.replicator.broadcastHeartbeat(this.#readOnly.round, roundTrips.toQuorum(this.#configuration, id));
   }
 
-  /** Sends the pending heartbeats and appends. Called once per `ready`. */
+  /**
+   * Sends the pending heartbeats and appends. Once the newest configuration is committed, it also stops tracking
+   * members outside it.
+   */
   flush(): void {
     if (this.#readOnly.begin(this.#host.id)) this.#broadcastHeartbeat();
     this.replicator.flush();
@@ -309,7 +314,8 @@ export class Leader {
 
   /**
    * Starts a transfer to `target`, or to the most advanced voter if `target` is 0. Returns false if the target is not
-   * an active voter that can take over, or if a named target is not caught up.
+   * an active voter that can take over, or if a named target is not caught up. Returns true without effect if the
+   * target is this leader, or a transfer to it is in progress.
    */
   beginTransfer(target: number): boolean {
     const chosen = target === 0 ? this.mostAdvancedVoter() : target;

@@ -88,7 +88,7 @@ export class RaftLog {
     return term;
   }
 
-  /** Returns undefined if the index is compacted or beyond the end of the log. */
+  /** Returns undefined if the index is beyond the end of the log or before the last compacted entry. */
   term(index: number): number | undefined {
     if (index < this.firstIndex() - 1 || index > this.lastIndex()) return undefined;
     const term = this.unstable.term(index);
@@ -150,7 +150,8 @@ export class RaftLog {
   }
 
   /**
-   * Returns the highest index <= `index` whose term is <= `term`: the last position at which the two logs may agree.
+   * Returns the highest index <= `index` whose term is <= `term`: the last position at which the two logs may agree. If
+   * the search reaches an entry whose term was compacted away, it returns that index with term 0.
    */
   conflictIndex(index: number, term: number): { index: number; term: number } {
     let position = Math.min(index, this.lastIndex());

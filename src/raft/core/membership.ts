@@ -249,7 +249,7 @@ export function changeOutcome(
   return memberOf(configuration, change.by.id) ? 'pending' : 'cancelled';
 }
 
-/** Whether the change removes member `id`. */
+/** Whether the change removes or replaces member `id`. */
 export function leaves(change: MembershipChange, id: number): boolean {
   return (change.type === 'remove' || change.type === 'replace') && change.id === id;
 }
@@ -263,7 +263,7 @@ export function encodeChange(change: MembershipChange): Uint8Array {
   return new TextEncoder().encode(JSON.stringify({ version: changeVersion, ...change }));
 }
 
-/** Returns undefined for an unknown version or type. */
+/** Returns undefined for an unknown version or type. @throws SyntaxError if the bytes are not JSON */
 export function decodeChange(bytes: Uint8Array): MembershipChange | undefined {
   const { version, ...change } = JSON.parse(new TextDecoder().decode(bytes)) as { version: number } & MembershipChange;
   const known = ['add-learner', 'promote', 'remove', 'replace', 'update-address'].includes(change.type);

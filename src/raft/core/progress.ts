@@ -17,9 +17,9 @@ export class Progress {
   match = 0;
   /** Index of the next entry to send. */
   next: number;
-  /** Highest commit index sent to the follower. */
+  /** The highest commit index sent to the follower since the last change of `state`. */
   sentCommit = 0;
-  /** The index whose commit a caller on the follower is waiting for. */
+  /** The highest index whose commit a caller on the follower has asked to wait for. */
   expects = 0;
   /** In `snapshot`: the index of the snapshot being sent. */
   pendingSnapshot = 0;
@@ -34,12 +34,15 @@ export class Progress {
   /** The number of consecutive failed snapshot transfers, and the earliest tick for the next one. */
   failedSnapshots = 0;
   nextSnapshotTick = 0;
-  /** The tick of the follower's last message. */
+  /** The tick of the follower's last message. A new leader initializes it to the tick of its election. */
   heardTick = Number.NEGATIVE_INFINITY;
   readonly inflights: Inflights;
   /** The current replication round (section 4.2.1). It started at tick `since`, when the log ended at `end`. */
   #round = { end: 0, since: 0 };
-  /** The tick since which every round has finished within the limit; undefined if the last round did not. */
+  /**
+   * The tick since which every round has finished within the limit or at the end of the log. Undefined while the
+   * follower does not count as caught up.
+   */
   #caughtUpSince: number | undefined;
 
   constructor(next: number, maxInflightMessages: number, maxInflightBytes: number) {

@@ -38,7 +38,7 @@ export function majorityVote(voters: readonly number[], votes: Votes): VoteResul
   return granted + missing >= needed ? 'pending' : 'lost';
 }
 
-/** Returns the highest index that a majority of both voter sets has acknowledged. */
+/** Returns the highest index that a majority of each voter set has acknowledged. */
 export function quorumIndex(configuration: Configuration, acknowledged: (id: number) => number): number {
   return Math.min(
     majorityIndex(configuration.incoming, acknowledged),

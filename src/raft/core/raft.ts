@@ -42,7 +42,8 @@ export interface RaftOptions extends Partial<RaftLimits> {
   readonly configuration: Configuration;
   /**
    * The lower and upper bounds of the election timeout, in ticks. A follower that heard from its leader within the
-   * lower bound grants no vote. Both bounds grow on slow networks (round-trips.ts).
+   * lower bound grants no vote, except in a leadership transfer. Both bounds grow on slow networks and overloaded
+   * machines (election-clock.ts).
    */
   readonly electionTicks: readonly [number, number];
   readonly heartbeatTicks: number;
@@ -64,7 +65,9 @@ export interface RaftOptions extends Partial<RaftLimits> {
  */
 const candidacyTicks = 3;
 
-/** How long a new commit index waits to be written together with entries, before it gets a write of its own. */
+/**
+ * The interval at which a changed commit index gets a write of its own, unless it was written together with entries.
+ */
 const commitWriteTicks = 10;
 
 /** Timeouts double after each consecutive failed election or stalled term, up to this many times. */
@@ -137,9 +140,9 @@ export class Raft {
   #exitedLeader = 0;
   /** The members whose process was seen to exit. Any process that they run now started later than this member's. */
   readonly #restartedPeers = new Set<number>();
-  /** Whether a peer has reported that this member was removed. */
+  /** Whether a peer has reported that this member was removed. A message from a leader clears it. */
   #removed = false;
-  /** The last append that was accepted. */
+  /** The term and last index of the last append that matched the log and was acknowledged. */
   #acknowledged = { term: 0, index: 0 };
   #messages: Message[] = [];
   #afterWrite: Message[] = [];
@@ -183,7 +186,7 @@ export class Raft {
     // The limit doubles with each stalled term, so that a large entry eventually crosses a very slow link.
     else if (leader.isStalled(2 ** this.#stalledTerms) && this.#hasOtherVoters()) {
       this.#stalledTerms = Math.min(this.#stalledTerms + 1, maxDoublings);
-      // Sit out the next election: this member has the longest log and would win again.
+      // Sit out the next election: this member probably has the longest log and would win again.
       this.#abstainsUntilTick = this.#ticks + 2 * (this.#clock.range[1] + leader.slowestRoundTicks());
       this.#becomeFollower(this.term, 0);
     }
@@ -203,7 +206,8 @@ export class Raft {
   }
 
   /**
-   * Returns the change that the autopilot wants now, or undefined if there is none or this member is not the leader.
+   * Returns the change that the autopilot wants now. Undefined if there is none, or if this member is not a leader that
+   * has committed an entry of its term.
    */
   autopilotChange(stableTicks: number): MembershipChange | undefined {
     const leader = this.#leader;
@@ -225,7 +229,8 @@ export class Raft {
 
   /**
    * Transfers leadership to `target`, or to the most advanced voter if `target` is 0. A follower forwards the request,
-   * and returns false only if it knows no leader. A leader returns false if the target cannot take over at once.
+   * and returns false only if it knows no leader. A leader returns false if it has no suitable target (see
+   * `Leader.beginTransfer`).
    */
   transferLeadership(target: number): boolean {
     if (this.#leader) return this.#leader.beginTransfer(target);
@@ -245,10 +250,12 @@ export class Raft {
   }
 
   /**
-   * Reports that the process of `id` appears to have exited: its streams are closed and its port refuses connections.
-   * The report may be wrong or stale, so it only shortens the election timeout. The voters campaign in turn to avoid a
-   * split vote, and a member that still hears the leader refuses them as usual. A recently started member goes last,
-   * unless all other voters started even later.
+   * Reports that the process of `id` appears to have exited: its streams are closed and its port refuses connections. A
+   * starting member stops waiting for that peer's report. If the peer was the leader, this member campaigns early. The
+   * report may be wrong or stale, so the election is an ordinary one, in which a member that still hears the leader
+   * grants no vote.
+   *  The voters campaign in turn to avoid a split vote. A recently started member goes last, unless all other voters
+   *  started even later.
    */
   reportGone(id: number): void {
     this.#introduction.meet(id);
@@ -399,7 +406,7 @@ export class Raft {
     return this.#leader?.committedInTerm ?? false;
   }
 
-  /** Leader only: the lowest index that an active follower still needs. */
+  /** Leader only: the lowest index that an active follower still needs, or Infinity if there is no such follower. */
   get neededIndex(): number {
     return this.#leader?.replicator.neededIndex() ?? Number.POSITIVE_INFINITY;
   }
@@ -409,7 +416,10 @@ export class Raft {
     this.#leader?.replicator.expect(id, index);
   }
 
-  /** Leader only: whether some follower has not yet been sent the commit index up to `index`. */
+  /**
+   * Leader only: whether some follower in the `replicate` state was sent entries up to `index` but not yet their commit
+   * index.
+   */
   isCommitUntold(index: number): boolean {
     return this.#leader?.replicator.isCommitUntold(index) ?? false;
   }
@@ -501,8 +511,8 @@ export class Raft {
   }
 
   /**
-   * Steps down after this leader was removed from the cluster. It first tells a successor to campaign, so that the
-   * voters need not wait for a timeout.
+   * Steps down after this leader was removed from the cluster. If a voter can take over, the leader first tells it to
+   * campaign, so that the others need not wait for a timeout.
    */
   #handOver(leader: Leader): void {
     const successor = leader.mostAdvancedVoter();
@@ -513,8 +523,8 @@ export class Raft {
   // --- elections (dissertation, 3.4 and 9.6) ---
 
   /**
-   * Returns the round-trip time that the election timeout adapts to. A follower uses the value that its leader reports,
-   * and other members use their own measurements.
+   * Returns the round-trip time that the election timeout adapts to. A follower that knows its leader uses the value
+   * that the leader reports. Other members use their own measurements where they have any.
    */
   #roundTrip(): number {
     const follows = this.leaderId !== 0 && !this.#leader;

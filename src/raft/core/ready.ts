@@ -1,8 +1,8 @@
 /**
  * The work that the core requests from its host. The contract, in this order:
  *
- * 1. `messages` may be sent at once, because they do not depend on unwritten state (a leader's appends and
- *    heartbeats, pre-votes and their responses).
+ * 1. `messages` may be sent at once, because they do not depend on unwritten state (for example, a leader's appends
+ *    and heartbeats, and pre-votes).
  * 2. `write`: store `snapshot`, `entries` and `hardState` in ONE atomic batch, synced if `mustSync`. The entries
  *    replace the stored log from the first one's index on. A snapshot replaces the whole log.
  * 3. Only when the batch is on disk: send `write.messages` and call `advance()`. Until then, `ready()` returns no
@@ -23,8 +23,8 @@ export interface ReadyWrite {
   readonly entries: readonly Entry[];
   readonly snapshot: SnapshotMeta | undefined;
   /**
-   * False if at most the commit index changed, which is safe to lose. The commit index is written with entries, or
-   * alone at most every 100 ms.
+   * False if at most the commit index changed, which is safe to lose. The commit index is written with other changes,
+   * or alone at most once per `commitWriteTicks` (raft.ts).
    */
   readonly mustSync: boolean;
   readonly messages: readonly Message[];

@@ -119,8 +119,8 @@ export class Replicator {
     this.#host.roundTrips.record(from, this.#host.now() - sentTick);
     progress.probeSent = false;
     if (progress.state === 'replicate' && progress.inflights.full()) progress.inflights.freeFirst();
-    // Sends an append to a follower that is behind. Even an empty one reveals a lost append, because the follower
-    // rejects it.
+    // Sends an append to a follower that is behind or being probed. Even an empty one reveals a lost append, because
+    // the follower rejects it.
     if (progress.match < this.#host.log.lastIndex() || progress.state === 'probe')
       this.sendAppend(from, progress, true);
     else progress.noteRound(progress.match, this.#host.now(), this.catchUpTicks(progress));
@@ -158,7 +158,7 @@ export class Replicator {
     progress.probeSent = true;
   }
 
-  /** Falls back to probing, because messages to `to` may have been lost. */
+  /** Moves a follower from `replicate` back to `probe`, because messages to it may have been lost. */
   reportUnreachable(to: number): void {
     const progress = this.#progress.get(to);
     if (progress?.state === 'replicate') progress.becomeProbe();
@@ -197,7 +197,7 @@ export class Replicator {
     this.wanted = true;
   }
 
-  /** Whether some follower was sent entries up to `index` but not yet their commit index. */
+  /** Whether some follower in the `replicate` state was sent entries up to `index` but not yet their commit index. */
   isCommitUntold(index: number): boolean {
     for (const [, { state, sentCommit, next }] of this.others)
       if (state === 'replicate' && sentCommit < Math.min(index, next - 1)) return true;
@@ -221,7 +221,10 @@ export class Replicator {
     for (const [id, progress] of this.others) while (this.sendAppend(id, progress, false));
   }
 
-  /** Returns whether a message was sent. With `evenEmpty`, an append is sent even if it carries nothing new. */
+  /**
+   * Sends the next append, or a snapshot if the entries are compacted, unless the follower is paused. Returns whether a
+   * message was sent. With `evenEmpty`, an append is sent even if it carries nothing new.
+   */
   sendAppend(to: number, progress: Progress, evenEmpty: boolean): boolean {
     if (progress.paused()) return false;
     const { log, limits } = this.#host;

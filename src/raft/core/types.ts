@@ -87,16 +87,16 @@ export type MembershipChange =
   | { readonly type: 'promote'; readonly id: number }
   /**
    * Refused if the remaining voters have no live quorum. `lost` means that the caller at that address has lost the
-   * member's data and wants to rejoin; the change is then refused while the member still responds. Leaders of older
-   * versions ignore `lost`.
+   * member's data and wants to rejoin; the change is then refused while the member may still be running. Leaders of
+   * older versions ignore `lost`.
    */
   | { readonly type: 'remove'; readonly id: number; readonly lost?: { readonly address: string } }
   /** `by` joins as a learner and replaces the voter in one change once it is caught up, even if the leader changes. */
   | { readonly type: 'replace'; readonly id: number; readonly by: Peer }
   /**
    * `moved` is set when the caller at the new address requests the change itself, and describes the end of its log. The
-   * change is then refused while the member responds at its old address, or if that log may lack acknowledged entries.
-   * Older versions omit `lastTerm`.
+   * change is then refused while the member may still be running at its old address, or if that log may lack
+   * acknowledged entries. Older versions omit `lastTerm`.
    */
   | {
       readonly type: 'update-address';

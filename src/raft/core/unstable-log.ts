@@ -1,8 +1,7 @@
 /**
  * The tail of the log that is not known to be on disk yet, and any snapshot waiting to be installed.
- *
- * Invariant: entries are contiguous from `offset`, and everything before `offset` is on disk. Entries stay here until
- * their write completes, because a new leader may replace them meanwhile.
+ *  Invariant: entries are contiguous from `offset`, and everything before `offset` is on disk or covered by `snapshot`.
+ *  Entries stay here until their write completes, because a new leader may replace them meanwhile.
  */
 import { assert } from '../../lib/assert.ts';
 import type { Entry, SnapshotMeta } from './types.ts';

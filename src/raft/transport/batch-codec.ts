@@ -1,6 +1,6 @@
 /**
- * A hand-written codec for the batches of the Exchange stream (proto/trimast/raft/v1), which every read and write of
- * the cluster passes through several times. Hello and its responses are rare, and use generated code.
+ * A hand-written codec for the batches of the Exchange stream (proto/trimast/raft/v1), which are on the hot path of
+ * replicated writes and linearizable reads. Hello and its responses are rare, and use generated code.
  */
 import { ForwardRefusal_Reason as Reason } from '../../gen/trimast/raft/v1/raft_pb.ts';
 import { ProtoReader, ProtoWriter } from '../../lib/lean-grpc/index.ts';
@@ -10,7 +10,7 @@ import { decodePack, encodePack } from '../entry-codec.ts';
 import type { Forward, ForwardRefusal } from '../node.ts';
 import { packOf, typeOfWire, wireTypeOf } from './message-codec.ts';
 
-/** The messages that accumulated in one event loop turn. */
+/** One batch of Raft messages, forwarded proposals and refusals of forwarded proposals, for or from one peer. */
 export interface Received {
   readonly messages: readonly Message[];
   readonly forwards: readonly Forward[];

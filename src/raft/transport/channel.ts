@@ -28,7 +28,7 @@ export function wrongOrganization(certificate: PeerCertificate, peerOrganization
   return new Error(`the peer's certificate has organization "${organizations}", not "${peerOrganization}"`);
 }
 
-/** The identity that a member sends at the start of every stream. */
+/** The identity and state that a member reports in the Hello at the start of every stream. */
 export interface Self {
   readonly clusterId: string;
   readonly memberId: number;

@@ -1,6 +1,6 @@
 /**
- * Tests transports over real TLS: delivery, the independence of the heartbeat and entry streams, and resumed snapshot
- * transfers.
+ * Tests the transport over real TLS, including delivery, the independence of the heartbeat and entry streams, snapshot
+ * transfers and certificate handling.
  */
 import {
   copyFileSync,

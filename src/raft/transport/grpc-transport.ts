@@ -21,7 +21,10 @@ import { PeerLink } from './peer-link.ts';
 import { DoubleCaller, PeerServer, RevokedCaller } from './peer-server.ts';
 import { sendSnapshot } from './snapshot-sender.ts';
 
-/** The maximum number of callers outside the known configuration. The oldest is evicted first. */
+/**
+ * The maximum number of guests (callers outside the known configuration) that get a link for responses. The oldest is
+ * evicted first.
+ */
 export const maxGuests = 8;
 /** How long a refused duplicate of a member stays in the status after its last call. */
 const strangerMs = 60 * 60_000;
@@ -40,7 +43,7 @@ export interface GrpcTransportOptions {
   readonly lifelinePort?: number | undefined;
   /**
    * The rate limit for sending a snapshot; default {@link defaultSnapshotBytesPerSecond}. It drops to a quarter while
-   * entries for the same peer are queued.
+   * entries are queued faster than the same peer reads them.
    */
   readonly snapshotBytesPerSecond?: number | undefined;
   readonly onReceived: (from: number, received: Received) => void;

@@ -1,8 +1,8 @@
 /**
  * One self-reconnecting stream to one peer, with a bounded send queue.
  *
- * The messages of one event loop turn are sent as one stream message. Messages are dropped while the stream is closed
- * or the queue is full; Raft retries what matters. Forwarded proposals that were never written are reported as refused.
+ * Queued messages are sent in batches. Messages are dropped while the stream is closed or the queue is full; Raft
+ * retries what matters. Forwarded proposals that were queued but never written are reported through `onDropped`.
  */
 
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
@@ -49,9 +49,12 @@ export interface PeerLaneOptions {
   /** Returns the current certificates. */
   readonly tls: () => ClientTls;
   readonly logger: Log;
-  /** Called when the stream opens, with the port of the peer's lifeline (0 for none). */
+  /**
+   * Called when the stream opens, with the port of the peer's lifeline (0 for none) and the latest leader term and
+   * committed entry that the peer knows.
+   */
   readonly onOpen: (lifelinePort: number, certainty: Certainty) => void;
-  /** Called when the stream breaks. The latest writes may be lost. */
+  /** Called when an open stream breaks or is stopped. The latest writes may be lost. */
   readonly onLost: () => void;
   /** Called when {@link PeerLane.refused} becomes true. */
   readonly onRefused: () => void;
@@ -93,7 +96,7 @@ export class PeerLane {
     return true;
   }
 
-  /** Whether the stream is closed and the last connection attempt was refused. */
+  /** Whether the stream is closed and the last connection attempt failed with ECONNREFUSED. */
   get refused(): boolean {
     return this.#refused;
   }
@@ -103,7 +106,7 @@ export class PeerLane {
     return { forMs: performance.now() - this.#closedMs, reason: this.#loggedDown || 'no answer' };
   }
 
-  /** Writes the queue now. Otherwise it is written in a microtask. */
+  /** Writes as much of the queue as the stream accepts, without waiting for the scheduled microtask. */
   flush(): void {
     if (this.#queue.length > 0) this.#flush();
   }
@@ -113,7 +116,7 @@ export class PeerLane {
     return this.#stream?.writable === false || this.#queuedBytes > batchBytes;
   }
 
-  /** Reconnects at once, because the peer has just shown that it is up. */
+  /** Skips the backoff delay if the lane is waiting to reconnect. Called when the peer has shown that it is up. */
   wake(): void {
     if (this.#stopped || this.#stream) return;
     this.#backoffMs = initialBackoffMs;

@@ -24,7 +24,7 @@ export interface PeerLinkOptions {
   readonly peer: RaftPeer;
   readonly tls: () => ClientTls;
   readonly logger: Log;
-  /** Called when a stream breaks. The latest writes may be lost. */
+  /** Called when an open stream breaks or is stopped. The latest writes may be lost. */
   readonly onLost: () => void;
   /** Called when a stream opens, with the latest leader term and committed entry that the peer knows. */
   readonly onMet?: ((certainty: Certainty) => void) | undefined;
@@ -68,7 +68,7 @@ export class PeerLink {
     }
   }
 
-  /** Writes the queued messages to the network. */
+  /** Writes as many of the queued messages as the streams accept. */
   flush(): void {
     this.#bulk.flush();
     this.#urgent.flush();
@@ -99,7 +99,9 @@ export class PeerLink {
     return this.#urgent.refused && this.#bulk.refused;
   }
 
-  /** Reconnects at once, because the peer has just shown that it is up. */
+  /**
+   * Skips the backoff delay of each lane that is waiting to reconnect. Called when the peer has shown that it is up.
+   */
   wake(): void {
     this.#urgent.wake();
     this.#bulk.wake();

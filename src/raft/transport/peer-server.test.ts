@@ -75,7 +75,7 @@ function openStream(tls: PeerTls) {
   return { stream, end };
 }
 
-/** Returns the server's first response: "welcome", "removed at N" or the status code. */
+/** Returns the server's first response: "welcome", "removed at N", or an error's status name and details. */
 function call(tls: PeerTls, value: TestHello): Promise<string> {
   const { stream, end } = openStream(tls);
   return new Promise<string>((resolve) => {

@@ -86,7 +86,7 @@ export interface PeerServerOptions {
    */
   readonly isRevoked?: ((commonName: string) => boolean) | undefined;
   readonly onConnected: (from: number, certainty: Certainty) => void;
-  /** Called when a stream from that member ends. */
+  /** Called when an accepted Exchange stream from that member ends. */
   readonly onDisconnected: (from: number) => void;
   readonly onReceived: (from: number, received: Received) => void;
 }
@@ -139,9 +139,9 @@ export class PeerServer {
   readonly #options: PeerServerOptions;
   readonly #server: LeanServer;
   readonly #forgetCertificates: () => void;
-  /** The number of open streams from each member. */
+  /** The number of open Exchange streams from each member. */
   readonly #callers = new Map<number, number>();
-  /** One callback per open stream, which checks its caller again. */
+  /** One callback per Exchange stream or authenticated snapshot transfer, which checks its caller again. */
   readonly #rechecks = new Set<() => void>();
   #transfers = 0;
   #warned = { reason: '', atMs: 0 };
@@ -173,12 +173,15 @@ export class PeerServer {
     });
   }
 
-  /** Checks all open streams again after a membership change. Removed members are told why their streams end. */
+  /**
+   * Checks the callers of open streams again, after a change of the membership or of the refused certificates. Removed
+   * members are told why their Exchange streams end.
+   */
   recheck(): void {
     for (const recheck of this.#rechecks) recheck();
   }
 
-  /** Whether a stream from that member is open. */
+  /** Whether an Exchange stream from that member is open. */
   hears(id: number): boolean {
     return (this.#callers.get(id) ?? 0) > 0;
   }

@@ -19,7 +19,7 @@ import { messageToWire } from './message-codec.ts';
 const transferTimeoutMs = 30 * 60_000;
 /** Small enough that reading, checksumming and encrypting a chunk does not stall this thread. */
 const chunkBytes = 128 << 10;
-/** The fraction of the rate limit that applies while entries for the same peer are queued. */
+/** The fraction of the rate limit that applies while entries are queued faster than the same peer reads them. */
 const busyShare = 1 / 4;
 
 export interface SnapshotTransfer {
@@ -29,7 +29,7 @@ export interface SnapshotTransfer {
   readonly dataDir: string;
   readonly message: Message;
   readonly bytesPerSecond: number;
-  /** Whether entries for the peer are queued, which slows the transfer down. */
+  /** Whether entries are queued faster than the peer reads them, which slows the transfer down. */
   readonly isBusy: () => boolean;
   readonly signal: AbortSignal;
 }
@@ -39,7 +39,7 @@ type Request = NonNullable<MessageInitShape<typeof InstallSnapshotRequestSchema>
 /**
  * Resolves with the number of bytes sent, once the peer has the snapshot on disk.
  *
- * @throws the stream's GrpcError, or an error from reading the file
+ * @throws the stream's GrpcError, an error from reading the file, or an Error if the transfer is aborted or times out
  */
 export async function sendSnapshot(transfer: SnapshotTransfer): Promise<number> {
   const { self, peer, tls, dataDir, message, bytesPerSecond, isBusy, signal } = transfer;

@@ -51,7 +51,7 @@ const idPattern = /^[0-9a-f-]{36}$/;
 
 export interface BlobFolderOptions {
   readonly folder: string;
-  /** The limit for all blobs together. If absent, only the disk's free-space reserve applies. */
+  /** The size limit for all blobs together. The disk's free-space reserve applies in any case. */
   readonly maxBytes?: number | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -61,7 +61,7 @@ export interface StoredBlob {
   readonly digest: Digest;
   readonly sizeBytes: number;
   /**
-   * Set only in a listing: whether the cluster had a record of the blob in the requesting master's epoch (see
+   * Set only in a listing for an epoch: whether the blob is marked as known to the cluster in that epoch (see
    * `epoch-files.ts`).
    */
   readonly isKnown?: boolean;
@@ -108,7 +108,11 @@ export class BlobFolder {
     };
   }
 
-  /** @throws RegistryError when there is no space */
+  /**
+   * Starts an empty upload, and deletes abandoned ones.
+   *
+   * @throws RegistryError if there is no space or the ID is invalid
+   */
   async begin(id: string): Promise<void> {
     await this.#mustHaveSpace(1);
     await this.#removeOldUploads();
@@ -234,7 +238,10 @@ export class BlobFolder {
     for await (const _ of this.read(digest, 0, found.sizeBytes));
   }
 
-  /** Returns false if the blob is pinned. */
+  /**
+   * Removes the blob if it exists. Returns false, and keeps the blob, if it was pinned or stored within the last
+   * minute.
+   */
   async remove(digest: Digest): Promise<boolean> {
     return this.#turns.run(digest, async () => {
       const path = this.#blobFile(digest);

@@ -1,12 +1,12 @@
 /**
  * Records what a node knows about its blobs in each epoch of the cluster. A restore or recovery begins a new epoch.
  *
- *   blobs/epochs/EPOCH/ALGORITHM.HEX.known   empty; the cluster had a record of this blob in that epoch
+ *   blobs/epochs/EPOCH/ALGORITHM.HEX.known   empty; the blob was recorded or newly stored in that epoch
  *   blobs/epochs/EPOCH/NAME.manifest         a copy of a manifest with its tags (`../reconcile/manifest-copy.ts`)
  *
- * EPOCH is a hash. If a known blob has no record, the record was deleted on purpose. Any other blob without a record
- * may have been lost from the cluster state, and must be kept. The files are below `blobs/` so that they stay and move
- * with the blobs.
+ * EPOCH is a hash. If a known blob has no record, the record was deleted on purpose or its push did not finish. Any
+ * other blob without a record may have been lost from the cluster state, and must be kept. The files are below `blobs/`
+ * so that they stay and move with the blobs.
  */
 import { createHash, randomUUID } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -21,7 +21,7 @@ const manifestSuffix = '.manifest';
 const idPattern = /^([0-9a-f]{16})\.([0-9a-f]{64})$/;
 
 export interface StoredManifest {
-  /** `EPOCH.NAME` */
+  /** The hash of the copy's epoch and its name, joined by a dot. */
   readonly id: string;
   readonly name: string;
   /** Whether the copy belongs to the requesting master's epoch. */

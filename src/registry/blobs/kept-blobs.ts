@@ -1,7 +1,7 @@
 /**
- * Presents the blobs of all nodes as one replicated store. An upload goes to one node, and other nodes copy it from
- * there before it is acknowledged. The caller records which nodes hold each blob. A read fails over to another copy,
- * even midway.
+ * Presents the blobs of all nodes as one replicated store. An upload goes to one node, and any further copies are made
+ * from there before it is acknowledged. The caller records which nodes hold each blob. A read fails over to another
+ * copy, even midway.
  */
 import { randomUUID } from 'node:crypto';
 import { ExpiringCache } from '../../lib/cache/expiring-cache.ts';
@@ -84,7 +84,10 @@ export class KeptBlobs {
     await this.#options.store.cancel(node, id);
   }
 
-  /** Completes the upload and copies the blob to other nodes. Resolves when all copies are on disk. */
+  /**
+   * Completes the upload, copies the blob to other nodes as {@link copy} does, and returns the nodes that confirmed
+   * that they have it.
+   */
   async commit(upload: string, digest: Digest): Promise<KeptBlob> {
     const { node, id } = await this.#nodeOf(upload);
     const { sizeBytes } = await this.#options.store.commit(node, id, digest);
@@ -101,7 +104,7 @@ export class KeptBlobs {
    * Creates the missing copies, and returns all nodes that then hold one, including `holders`. Fewer copies are
    * accepted if too few nodes are available.
    *
-   * @throws RegistryError if a copy fails and no other node can take it
+   * @throws the last error, if a copy fails and the other chosen nodes cannot make up for it
    */
   async copy(digest: Digest, sizeBytes: number, holders: readonly NodeAddress[]): Promise<string[]> {
     const { store, logger } = this.#options;

@@ -17,14 +17,17 @@ import { epochHeader, nodeRegistryPath } from './node-server.ts';
 import { KeepsNoImagesError, type NodeAddress, type NodeRecords, type NodeStore } from './node-store.ts';
 
 const connectLimitMs = 3_000;
-/** The idle timeout, and a longer limit for calls in which the node may have to read and sync many GiB. */
+/**
+ * The timeout for a node that does not respond or stops sending data. `workLimitMs` is for calls in which the node may
+ * have to read and sync many GiB.
+ */
 const silenceLimitMs = 30_000;
 const workLimitMs = 600_000;
 
 interface Call {
   readonly body?: AsyncIterable<Buffer> | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** Default {@link silenceLimitMs}. */
+  /** How long to wait for the response headers once the request is sent; default {@link silenceLimitMs}. */
   readonly answerLimitMs?: number;
 }
 
@@ -201,7 +204,10 @@ function withBody(text: string): Call {
   return { body: Readable.from([Buffer.from(text)]), signal: AbortSignal.timeout(2 * silenceLimitMs) };
 }
 
-/** Converts a node's error response into a RegistryError with the node's message. */
+/**
+ * Converts a node's error response into a RegistryError, with the node's own code and message if the body contains
+ * them.
+ */
 async function errorIn(response: IncomingMessage, { name }: NodeAddress): Promise<RegistryError> {
   const { statusCode: status = 500, headers } = response;
   const text = (await buffer(response)).toString();
@@ -213,8 +219,8 @@ async function errorIn(response: IncomingMessage, { name }: NodeAddress): Promis
       ...(offset !== undefined && { headers: { 'upload-offset': String(offset) } }),
     });
   } catch {
-    // The body is not a registry error. A 404 comes from a stock kubelet, or from an agent that stores no blobs. After
-    // any other status, the contents of the node's disk are unknown.
+    // The body is not a registry error. A 404 usually comes from a stock kubelet, or from an agent that stores no
+    // blobs. After any other status, the contents of the node's disk are unknown.
     if (status === 404) return new KeepsNoImagesError('UNAVAILABLE', `node "${name}" keeps no images: it answered 404`);
     return new RegistryError(
       'UNAVAILABLE',

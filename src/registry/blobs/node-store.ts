@@ -14,7 +14,10 @@ export interface NodeAddress {
   readonly port: number;
 }
 
-/** Every method throws RegistryError: the node's own, or UNAVAILABLE if the node does not respond. */
+/**
+ * The blob operations on one node. A failed call usually throws a RegistryError: the node's own, or UNAVAILABLE if the
+ * node does not respond.
+ */
 export interface NodeStore {
   space(node: NodeAddress): Promise<Space>;
   list(node: NodeAddress): Promise<readonly StoredBlob[]>;
@@ -42,7 +45,7 @@ export interface NodeStore {
     end: number,
     signal?: AbortSignal,
   ): Promise<AsyncIterable<Buffer>>;
-  /** Returns false if the blob is pinned. */
+  /** Returns false, and keeps the blob, if it was pinned or stored within the last minute. */
   remove(node: NodeAddress, digest: Digest): Promise<boolean>;
 }
 

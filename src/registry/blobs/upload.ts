@@ -43,7 +43,7 @@ export class Upload {
   /**
    * Appends all of `source`, calling `before` ahead of each write. Data received before the source fails is kept.
    *
-   * @throws DiskError, after which this object must be discarded
+   * @throws the error of `source` or `before`; or DiskError, after which this object must be discarded
    */
   async append(source: AsyncIterable<Buffer>, before: (bytes: number) => Promise<void>): Promise<void> {
     const file = await open(this.#path, 'r+');

@@ -1,6 +1,7 @@
 /**
  * Downloads one blob from its upstream registry, and streams it to all nodes that request it meanwhile. A failed
- * attempt is resumed at its last offset. The digest is verified before any reader gets the last byte.
+ * attempt is resumed at its last offset, for up to three attempts. The digest is verified before any reader gets the
+ * last byte.
  */
 import { createHash, type Hash } from 'node:crypto';
 import type { Logger } from '../../lib/logger.ts';
@@ -71,7 +72,9 @@ export class Arrival {
     return isWhole;
   }
 
-  /** Returns false if the blob could not be downloaded completely. */
+  /**
+   * Returns false if the blob could not be downloaded completely. Throws if it is aborted or its digest does not match.
+   */
   async #receive(): Promise<boolean> {
     const { digest, fetch, logger } = this.#options;
     const { signal } = this.#abort;

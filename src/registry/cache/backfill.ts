@@ -16,10 +16,13 @@ export class Backfill {
   readonly #options: { readonly delayMs: number; readonly clock: Clock; readonly logger: Logger };
   readonly #turns = new Semaphore(imagesAtOnce);
   readonly #stop = new AbortController();
-  /** The pending images, each with the function that cancels its timer. */
+  /** The images that are scheduled or being completed, each with the function that cancels its timer. */
   readonly #pending = new Map<string, () => void>();
 
-  /** `delayMs` lets the nodes' own pulls go first. It doubles with each failure. */
+  /**
+   * `delayMs` is the delay before an image is completed, which lets the nodes' own pulls go first. It doubles with each
+   * failure.
+   */
   constructor(options: { readonly delayMs: number; readonly clock: Clock; readonly logger: Logger }) {
     this.#options = options;
   }
@@ -64,7 +67,10 @@ export function blobsIn(manifest: Buffer): Descriptor[] {
   return [...(config ? [config] : []), ...layers].filter(({ urls }) => !urls?.length);
 }
 
-/** Returns the digests of the manifests in a valid index that Linux nodes of these architectures can run. */
+/**
+ * Returns the digests of the manifests in a valid index that are for Linux on one of these architectures, or that name
+ * no platform.
+ */
 export function platformsIn(index: Buffer, architectures: ReadonlySet<string | undefined>): string[] {
   const { manifests = [] } = JSON.parse(index.toString()) as Parts;
   return manifests

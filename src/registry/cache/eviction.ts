@@ -1,4 +1,4 @@
-/** Chooses the cached images to evict so that each cache fits its size limit. Pure. */
+/** Chooses the unused cached images to evict from caches that exceed their size limit. Pure. */
 import { type Image, type ImageBlob, type ImageTag, registryAnnotations } from '../../api/image-registry/types.ts';
 import type { CacheSettings } from '../settings.ts';
 import { folderOf } from './cached-name.ts';

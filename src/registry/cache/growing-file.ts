@@ -47,7 +47,7 @@ export class GrowingFile {
     this.#notify();
   }
 
-  /** Marks the download as failed. */
+  /** Makes readers throw the error once they have read all the data that is available. */
   fail(error: Error): void {
     this.#failure = error;
     this.#notify();

@@ -3,8 +3,8 @@
  * responses are served while it is down.
  *
  * Cached images are ordinary images of the cluster's registry, below `cache/` in `kube-system`, and are replicated and
- * removed like any other. A layer streams to the waiting nodes while it is still downloading. All nodes use the same
- * master for a given image, so it is downloaded only once.
+ * removed like any other. A layer streams to the waiting nodes while it is still downloading. Nodes normally use the
+ * same master for a given image, so that they share one download.
  */
 import { mkdir } from 'node:fs/promises';
 import type { Node, Secret } from '../../api/generated/types/core-v1.ts';
@@ -31,9 +31,9 @@ import { type OriginAccess, OriginError, Origins } from './origin.ts';
 /** How long a tag's resolved digest is cached. */
 const freshMs = 60_000;
 const maxKnown = 10_000;
-/** The minimum interval between updates of an image's last-used time. */
+/** The minimum interval between updates of a tag's last-used and last-answered annotations. */
 const markMs = 600_000;
-/** The time limit for sending one layer to a node. */
+/** The time limit for sending one stored layer to a node, and how long the origin of a download is remembered. */
 const readLimitMs = 3_600_000;
 const defaultBackfillDelayMs = 30_000;
 /** The maximum number of platforms backfilled per index. Others are fetched on demand. */
@@ -55,7 +55,10 @@ export interface ImageCacheOptions {
 /** The manifest to which an image reference resolves. */
 export interface CachedAnswer {
   readonly digest: Digest;
-  /** Set if the registry is unavailable, so that the digest is the one that it reported earlier, at `atMs`. */
+  /**
+   * Set if the registry is unavailable, and the digest is the one that it reported earlier. `atMs` is roughly when it
+   * last answered, or 0 if that is unknown.
+   */
   readonly earlier?: { readonly atMs: number; readonly reason: string };
 }
 
@@ -63,7 +66,7 @@ export class ImageCache {
   readonly #options: ImageCacheOptions;
   readonly #origins: Origins;
   readonly #arriving: Arrivals;
-  /** The origin of each blob that is being downloaded. */
+  /** The origin of each blob whose download was requested recently. */
   readonly #sources: ExpiringCache<OriginName>;
   readonly #keeping = new Map<Digest, Promise<void>>();
   readonly #backfill: Backfill;
@@ -86,7 +89,11 @@ export class ImageCache {
     this.#origins.close();
   }
 
-  /** @throws RegistryError NAME_UNKNOWN for a registry that is not cached, or the upstream registry's error */
+  /**
+   * Resolves a tag or digest, caches its manifest, and schedules the download of the rest of the image.
+   *
+   * @throws RegistryError NAME_UNKNOWN for a registry that is not cached, or the upstream registry's error
+   */
   async resolve(name: OriginName, reference: string): Promise<CachedAnswer> {
     const cache = await this.#cacheOf(name);
     if (isDigest(reference)) {
@@ -147,7 +154,10 @@ export class ImageCache {
     );
   }
 
-  /** Fetches what the cache lacks of an image, for the architectures of the cluster's nodes. */
+  /**
+   * Fetches what the cache lacks of an image, for the architectures of the cluster's nodes. The blobs are skipped if
+   * together they exceed the cache's size limit.
+   */
   async #complete(name: OriginName, digest: Digest, signal: AbortSignal): Promise<void> {
     const { client, holdings, settings } = this.#options;
     const repository = cachedRepository(name);
@@ -170,7 +180,10 @@ export class ImageCache {
     }
   }
 
-  /** Resolves a tag at the registry. If the registry is unavailable, returns the last known digest. */
+  /**
+   * Resolves a tag at the registry. If the registry is unavailable, returns the last known digest, or throws if there
+   * is none.
+   */
   async #ask(name: OriginName, cache: CacheSettings, tag: string): Promise<CachedAnswer> {
     const { catalog } = this.#options.holdings;
     const repository = cachedRepository(name);

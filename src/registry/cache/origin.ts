@@ -1,6 +1,7 @@
 /**
  * The client for upstream registries, with optional credentials. After a 429 it sends the registry no requests until
- * the time that the response names. It also backs off briefly from an unreachable registry.
+ * the time that the response names, for at most six hours. It also backs off briefly from an unreachable or failing
+ * registry.
  */
 import type { IncomingMessage } from 'node:http';
 import { evictOldest } from '../../lib/cache/evict-oldest.ts';
@@ -15,7 +16,7 @@ import { tokenIn, tokenUrl } from './token-challenge.ts';
 const silenceMs = 20_000;
 const connectTimeoutMs = 5_000;
 const maxRedirects = 5;
-/** The back-off after a 429 without `Retry-After`. */
+/** The back-off after a 429 without a usable `Retry-After`. */
 const usualLimitMs = 60_000;
 const longestLimitMs = 6 * 3_600_000;
 const awayMs = 10_000;
@@ -38,13 +39,17 @@ const manifestTypes = [
 ].join(', ');
 
 /**
- * A failed request to an upstream registry. `limited` (rate limited) and `away` (unavailable) are transient failures,
- * during which the cache serves the registry's earlier responses.
+ * A failed request to an upstream registry. `refused` means that the registry or its token service rejected the
+ * request, for example with a 404. `limited` (rate limited) and `away` (unavailable) are transient failures, during
+ * which the cache serves the registry's earlier responses.
  */
 export class OriginError extends Error {
   override readonly name = 'OriginError';
   readonly kind: 'refused' | 'limited' | 'away';
-  /** The time after which the registry may be queried again. */
+  /**
+   * The time after which the registry may be queried again. Set for a rate limit, and for an error repeated during a
+   * back-off.
+   */
   readonly untilMs: number | undefined;
 
   constructor(kind: OriginError['kind'], message: string, untilMs?: number, options?: ErrorOptions) {
@@ -140,7 +145,10 @@ export class Origins {
     return client;
   }
 
-  /** Follows redirects. Each host gets its own token, and only the registry itself gets the credentials. */
+  /**
+   * Follows redirects. Each host gets its own token, and the credentials are used only for the challenges of the
+   * registry itself.
+   */
   async #ask(name: OriginName, access: OriginAccess, request: OriginRequest, send: Send): Promise<IncomingMessage> {
     const { method = 'GET', what, reference, offset = 0 } = request;
     const headers = {

@@ -1,6 +1,9 @@
 /** The token authentication of registries (distribution's `spec/auth/token.md`). Pure. */
 
-/** Returns the token URL from a `WWW-Authenticate` header, or undefined if it has no Bearer challenge. */
+/**
+ * Returns the token URL from a `WWW-Authenticate` header, or undefined if it has no Bearer challenge with a valid
+ * realm.
+ */
 export function tokenUrl(challenge: string, repository: string): URL | undefined {
   const start = challenge.search(/(?:^|,)\s*bearer\s/i);
   if (start < 0) return undefined;

@@ -105,7 +105,10 @@ export class Catalog {
     await this.#put(kinds.images, image);
   }
 
-  /** Rejects if the image or one of its tags may not be deleted, so that no deletion stops halfway. */
+  /**
+   * Rejects if admission would refuse to delete the image or one of its tags, so that a refusal does not stop a
+   * deletion halfway. Does nothing if the writer has no `checkDelete`.
+   */
   async checkRemoval({ namespace, name }: Repository, digest: Digest, tags: readonly string[]): Promise<void> {
     await Promise.all([
       this.#writer.checkDelete?.(kinds.images, { namespace, name: imageName(name, digest) }),

@@ -69,7 +69,8 @@ function checkReference({ repository, digest }: ImageTag['spec'] | Image['spec']
 }
 
 /**
- * The registry looks objects up by name and labels, so an object with other metadata could impersonate another image.
+ * Checks the name and labels. The registry looks objects up by them, so an object with the wrong ones could impersonate
+ * another image.
  */
 function checkMetadata(metadata: Image['metadata'], { name, labels }: ReturnType<typeof tagMetadata>): FieldError[] {
   const wrongLabels = Object.entries(labels).filter(([key, value]) => metadata?.labels?.[key] !== value);

@@ -26,7 +26,7 @@ export interface Descriptor {
 
 export interface ManifestFacts {
   readonly mediaType: string;
-  /** Config and layers. */
+  /** The digests of the config, the layers and any artifact blobs. */
   readonly blobs: readonly string[];
   /** The blobs that must be in the registry. Layers with their own URLs may be stored elsewhere. */
   readonly neededBlobs: readonly string[];
@@ -50,7 +50,7 @@ interface ManifestJson {
 }
 
 /**
- * `contentType` is the client's Content-Type header.
+ * Parses and validates a manifest. `contentType` is the media type with which it was received or stored.
  *
  * @throws RegistryError MANIFEST_INVALID
  */

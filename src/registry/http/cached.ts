@@ -1,7 +1,7 @@
 /**
- * Serves cached images to nodes at `/v2/PATH/(manifests|blobs)/REFERENCE?ns=REGISTRY`, containerd's mirror request. A
- * tag's digest is returned in `Docker-Content-Digest`. If the upstream registry is unavailable, {@link earlierHeaders}
- * give the time of its last response and the reason.
+ * Serves cached images to nodes and cluster administrators at `/v2/PATH/(manifests|blobs)/REFERENCE?ns=REGISTRY`,
+ * containerd's mirror request. A tag's digest is returned in `Docker-Content-Digest`. If the upstream registry is
+ * unavailable, {@link earlierHeaders} give the time of its last response and the reason.
  */
 import type { ImageCache } from '../cache/image-cache.ts';
 import { isDigest } from '../digest.ts';

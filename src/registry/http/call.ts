@@ -15,7 +15,7 @@ export interface Call {
   readonly query: URLSearchParams;
   readonly user: RegistryUser;
   readonly access: RegistryAccess;
-  /** Aborts when the client disconnects. */
+  /** Aborts when the response is closed, for example because the client disconnects. */
   readonly signal: AbortSignal;
   /** See {@link whileMoving}. */
   readonly stalledMs?: number | undefined;

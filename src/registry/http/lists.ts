@@ -8,7 +8,7 @@ import { answerJson, type Call, mustBeAllowed, pageOf, type RepositoryCall } fro
 
 const maxEntries = 10_000;
 
-/** `/v2/NAME/tags/list`. A repository exists as long as it has a manifest. */
+/** Serves `/v2/NAME/tags/list`. A repository exists as long as it has a tag or a manifest. */
 export async function answerTags({ catalog }: Holdings, call: RepositoryCall): Promise<void> {
   const { repository, path } = call;
   await mustBeAllowed(call, 'get', repository);

@@ -6,7 +6,8 @@
  *   POST prune?namespace=&repository=&olderThanSeconds=               the same; untagged manifests
  *   POST discard                                                      the same; images and layers without a record
  *
- * Each POST takes `dryRun=true`. Disks hold the layers of all namespaces, so all but `prune` need cluster-wide rights.
+ * Each POST takes `dryRun=true`. Disks hold the layers of all namespaces, so every request needs cluster-wide rights,
+ * except a `prune` that names a namespace.
  */
 import { maintenancePath, type Outcome } from '../../api/image-registry/reports.ts';
 import { resources } from '../../api/types.ts';

@@ -1,12 +1,13 @@
 /**
- * The registry API for `docker`, `skopeo`, `oras` and containerd: the OCI distribution specification 1.1 below `/v2/`.
+ * The registry API for clients such as `docker`, `skopeo`, `oras` and containerd: the OCI distribution specification
+ * 1.1 below `/v2/`.
  *
  * Every master serves it on the API server's port, which reuses the cluster's existing name, certificate and load
  * balancer. Blob data streams through the master to and from the nodes that store it, so clients need to reach only
  * that name.
  *
- * A client authenticates with `Basic` (a password, or a token with any user name), or exchanges those credentials for a
- * `Bearer` token at `/v2/token`.
+ * A client usually authenticates with `Basic` (a password, or a token with any user name), or exchanges those
+ * credentials for a `Bearer` token at `/v2/token`.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { maintenancePath } from '../../api/image-registry/reports.ts';
@@ -49,7 +50,7 @@ export interface RegistryServerOptions {
   /** If absent, the maintenance routes are disabled. */
   readonly maintenance?: MaintenanceOptions | undefined;
   readonly turnLimits?: TurnLimits | undefined;
-  /** A client that transfers no data for this long is disconnected. Default: 120,000. */
+  /** A client whose upload or blob download moves no data for this long is disconnected. Default: 120,000. */
   readonly stalledMs?: number | undefined;
   readonly logger: Logger;
 }

@@ -46,7 +46,10 @@ async function begin(holdings: Holdings, call: RepositoryCall): Promise<void> {
   await finish(holdings, call, upload, digest);
 }
 
-/** Mounts the blob from the repository that the client names, or from any that it may pull from. */
+/**
+ * Mounts the blob from the namespace of the repository that the client names or, if it names none, from any namespace
+ * that it may pull from.
+ */
 async function mount(holdings: Holdings, { repository, query, access, user }: RepositoryCall, digest: Digest) {
   const from = query.get('from');
   const source = from === null || from === '' ? undefined : parseRepository(from);

@@ -9,8 +9,8 @@ export interface Verdict {
 }
 
 /**
- * Returns the manifests that no tag reaches, indexes first. If a manifest is kept, so are its platform manifests and
- * signatures. `protect` returns the reason to keep a manifest, if any.
+ * Returns a verdict for each manifest that no tag reaches, indexes first. If a manifest is kept, so are its platform
+ * manifests and its referrers, such as signatures. `protect` returns the reason to keep a manifest, if any.
  */
 export function planPrune(
   images: readonly Image[],

@@ -1,4 +1,7 @@
-/** Deletes the untagged manifests of a repository. The leader then removes the layers that nothing else needs. */
+/**
+ * Deletes the untagged manifests of a repository, except those that are in use or were pushed recently. The leader then
+ * removes the layers that nothing else needs.
+ */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import type { Outcome } from '../../api/image-registry/reports.ts';
 import type { Image, ImageBlob } from '../../api/image-registry/types.ts';
@@ -44,7 +47,8 @@ export async function* pruneRepository(
 }
 
 /**
- * Returns the time of the last push. A repeated push leaves the Image unchanged, but renews the holds on all its blobs.
+ * Estimates the time of the last push. A repeated push leaves the Image unchanged, but renews the holds on all its
+ * blobs.
  */
 function lastPushMs({ metadata, spec }: Image, blobs: ReadonlyMap<Digest, ImageBlob['spec']>): number {
   const holds = (spec.blobs ?? []).map((digest) =>

@@ -1,6 +1,6 @@
 /**
- * Lists all pods and the pod templates of workloads, except completed Jobs. A workload may pin an image by digest while
- * it has no pod.
+ * Lists all pods and the pod templates of the built-in workload kinds, except completed Jobs. A workload may pin an
+ * image by digest while it has no pod.
  */
 import type { Pod, PodTemplateSpec } from '../../api/generated/types/core-v1.ts';
 import { resources, type TypedObject } from '../../api/types.ts';

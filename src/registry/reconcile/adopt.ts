@@ -20,14 +20,17 @@ export interface Adoption {
   readonly holdings: Holdings;
   readonly store: DiskStore;
   readonly survey: Survey;
-  /** Checks the right to push, and creates the namespace. */
+  /** Checks the right to push, and creates the namespace if it does not exist. */
   readonly prepare: (repository: Repository) => Promise<void>;
   readonly dryRun: boolean;
 }
 
 export interface ImageChoice {
   readonly includes: (repository: Repository) => boolean;
-  /** What to do with a tag that now points to another image. If undefined, the image is not adopted. */
+  /**
+   * Whether a tag that points to another image is moved to the adopted image or left as it is. If undefined, an image
+   * with such a tag is not adopted.
+   */
   readonly tags: 'move' | 'keep' | undefined;
 }
 
@@ -44,7 +47,9 @@ export async function* adoptImages(adoption: Adoption, choice: ImageChoice): Asy
   }
 }
 
-/** Layers whose manifest is unknown become the layers of one artifact, which can be pulled and deleted as usual. */
+/**
+ * Adopts the layers whose manifest is unknown as the layers of one artifact, which can be pulled and deleted as usual.
+ */
 export async function* adoptLayers(adoption: Adoption, repository: Repository, tag: string): AsyncGenerator<Outcome> {
   const { holdings, survey, prepare, dryRun } = adoption;
   const loose = unrecordedLayers(survey).filter(({ hasImage }) => !hasImage);
@@ -80,7 +85,7 @@ export async function* adoptLayers(adoption: Adoption, repository: Repository, t
   await holdings.push(repository, digestOf('sha256', content), content, readManifest(content, undefined), [tag]);
 }
 
-/** Returns a description of the tags that the image received. */
+/** Adopts one image, unless this is a dry run, and returns a description of the tags that it receives. */
 async function adoptImage(adoption: Adoption, copy: ManifestCopy, choice: ImageChoice): Promise<string> {
   const { holdings, survey, prepare, dryRun } = adoption;
   const { namespace, spec, blobs } = copy;

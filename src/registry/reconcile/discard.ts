@@ -1,6 +1,6 @@
 /**
- * Deletes the unrecorded images and layers on an administrator's request. Layers that an existing image references are
- * kept.
+ * Deletes the unrecorded images and layers on an administrator's request. Layers that an existing pushed image
+ * references are kept.
  */
 import type { Outcome } from '../../api/image-registry/reports.ts';
 import type { Clock } from '../../lib/clock.ts';

@@ -25,7 +25,7 @@ export class FileRemover {
   }
 
   /**
-   * Returns false if the blob is pinned or its records have changed.
+   * Returns false, and keeps the file, if it was pinned or stored within the last minute or its records have changed.
    *
    * @throws RegistryError if the node does not respond
    */

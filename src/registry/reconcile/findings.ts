@@ -4,7 +4,9 @@ import type { Digest } from '../digest.ts';
 import { imageKey, isPushed, type ManifestCopy } from './manifest-copy.ts';
 import type { Disk, Survey } from './survey.ts';
 
-/** Returns the images that exist only on the nodes' disks, newest first. */
+/**
+ * Returns the images that have a manifest copy from another epoch on a node's disk but no Image object, newest first.
+ */
 export function lostImages({ disks, images }: Survey): ManifestCopy[] {
   const present = new Set(images.map(({ metadata, spec }) => imageKey(metadata?.namespace, spec)));
   const lost = new Map<string, ManifestCopy>();
@@ -25,7 +27,7 @@ export function namedBlobs({ images }: Pick<Survey, 'images'>): Set<Digest> {
 
 /**
  * Returns the blob files that have no record and must be kept. A file that is known in this epoch is excluded, because
- * its record was deleted on purpose, unless an image still references it.
+ * its record was deleted on purpose or its push did not finish, unless a pushed or lost image still references it.
  */
 export function unrecordedLayers(survey: Survey): UnrecordedLayer[] {
   const recorded = new Set(survey.blobs.map(({ spec }) => spec.digest));

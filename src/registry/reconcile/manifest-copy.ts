@@ -1,6 +1,7 @@
 /**
- * A copy of a manifest with its name and tags, stored as JSON on the nodes that have the image's config. It allows an
- * image to be adopted after the cluster state was restored from a backup, or was lost. Pure.
+ * A copy of a manifest with its name and tags, stored as JSON on the nodes that have the image's first recorded blob,
+ * usually its config. It allows an image to be adopted after the cluster state was restored from a backup, or was lost.
+ * Pure.
  */
 import { createHash } from 'node:crypto';
 import type { Image, ImageBlob, ImageTag } from '../../api/image-registry/types.ts';
@@ -61,7 +62,10 @@ export function copiesOf({ blobs, images, tags }: RegistryState): Map<string, Ma
   );
 }
 
-/** Returns a name derived from the content, so that a stored copy never needs rewriting. */
+/**
+ * Returns a name derived from the image's key, tags and blobs, so that a change to these creates a new copy instead of
+ * rewriting one.
+ */
 export function nameOf({ namespace, spec, tags, blobs }: ManifestCopy): string {
   return createHash('sha256')
     .update(JSON.stringify([imageKey(namespace, spec), tags, blobs]))

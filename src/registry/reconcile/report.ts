@@ -53,7 +53,10 @@ export async function checkRegistry(options: SurveyOptions, allNodes: readonly s
   };
 }
 
-/** Returns the images that exist only on the nodes' disks, and those whose layers have lost their records. */
+/**
+ * Returns the images that exist only on the nodes' disks, and those with layers that are on a disk but have no record
+ * in any namespace.
+ */
 export async function adoptableImages(catalog: Catalog, survey: Survey): Promise<ManifestCopy[]> {
   const found = lostImages(survey);
   // Consider only layers that no namespace owns, because naming a digest in a manifest gives no right to that layer.

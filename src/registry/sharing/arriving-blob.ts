@@ -51,7 +51,7 @@ interface Ingest {
 /**
  * Returns undefined if the ingest is for another blob, or if containerd does not know the size and records 0.
  *
- * @throws Error if the ingest has just ended
+ * @throws Error if its files cannot be read, for example because the ingest has just ended
  */
 async function openIngest(folder: string, digest: string): Promise<Ingest | undefined> {
   if (!(await readFile(join(folder, 'ref'), 'utf8')).endsWith(digest)) return undefined;
@@ -107,7 +107,7 @@ class Changes {
     }
   }
 
-  /** Resolves at the next change. */
+  /** Resolves at the next change or poll, or when this object is closed. */
   get next(): Promise<void> {
     return this.#changed.promise;
   }

@@ -1,9 +1,9 @@
-/** A readable image blob, from containerd's store or from a download in progress. */
+/** A readable image blob, for example from containerd's store or from a download in progress. */
 
-/** `sha256:` and 64 hexadecimal digits; other digests are not shared. */
+/** Matches `sha256:` and 64 hexadecimal digits. Blobs with other digests are not shared. */
 export const digestPattern = /^sha256:[0-9a-f]{64}$/;
 
-/** The size of each chunk that is read and sent. */
+/** The size of the chunks in which a blob's file is read. */
 export const pieceBytes = 512 * 1024;
 
 export interface Blob {

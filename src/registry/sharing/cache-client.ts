@@ -1,6 +1,7 @@
 /**
- * Requests cached images of other registries (`../cache/`) from the masters. All nodes use the same master for a given
- * image while that master responds, so the upstream registry is queried only once.
+ * Requests cached images of other registries (`../cache/`) from the masters. Nodes with the same list of masters use
+ * the same master for a given repository while it is reachable, so that they share its queries to the upstream
+ * registry.
  */
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
@@ -16,19 +17,25 @@ const connectLimitMs = 5_000;
 const silenceLimitMs = 60_000;
 
 export interface CachedImage {
-  /** For example `docker.io`. */
+  /** The registry as written in image names, such as `docker.io`. */
   readonly registry: string;
-  /** For example `library/nginx`. */
+  /** The repository's path in that registry, such as `library/nginx`. */
   readonly path: string;
 }
 
 export interface CacheAnswer {
   readonly digest: string;
-  /** Set if the image's registry is unavailable, so that the digest is the one that it reported earlier, at `atMs`. */
+  /**
+   * Set if the image's registry is unavailable, and the digest is the one that it reported earlier. `atMs` is roughly
+   * when it last answered, or 0 if that is unknown.
+   */
   readonly earlier?: { readonly atMs: number; readonly reason: string };
 }
 
-/** The upstream registry is rate-limiting this cluster, and the image is not cached. */
+/**
+ * The cluster's cache answered 429, normally because the upstream registry is rate-limiting this cluster and the image
+ * is not cached.
+ */
 export class RegistryLimitError extends Error {
   override readonly name = 'RegistryLimitError';
 }
@@ -152,7 +159,10 @@ export class CacheClient {
   }
 }
 
-/** Orders the masters by rendezvous hashing, so that all nodes compute the same order for an image. */
+/**
+ * Orders the masters by rendezvous hashing, so that nodes that know the same masters compute the same order for an
+ * image.
+ */
 export function inOrder(masters: readonly string[], image: string): string[] {
   const weight = (master: string) => createHash('sha256').update(`${master} ${image}`).digest('hex');
   return masters.toSorted((a, b) => (weight(a) < weight(b) ? -1 : 1));

@@ -24,7 +24,10 @@ export class CachedSources implements Peers {
     this.#cache = cache;
   }
 
-  /** Records the image to which a digest belongs, because the digest alone does not identify the registry. */
+  /**
+   * Records the image to which a digest belongs, if its registry is known to be cached. The digest alone does not
+   * identify the registry.
+   */
   remember(digest: string, image: CachedImage, what: 'manifests' | 'blobs'): void {
     if (this.#cache.isCached(image.registry)) this.#asked.set(digest, { image, what }, rememberMs);
   }

@@ -1,8 +1,8 @@
 /**
- * Read-only access to containerd's content store, which has one file per blob, named by its digest, in all versions. A
- * blob is verified before it is first served and whenever its file changes, so a damaged blob never reaches other
- * nodes. Blobs that containerd stores while this runs are trusted, since containerd has just verified them. An open
- * blob stays readable if containerd removes it.
+ * Read-only access to containerd's content store, which has one file per blob, named by its digest. A stored blob is
+ * verified before it is first served and whenever its inode, size or modification time changes, and is not served if it
+ * is damaged. Blobs that containerd stores while this runs are trusted at first, since containerd has just verified
+ * them. An open blob stays readable if containerd removes it.
  */
 import { createHash } from 'node:crypto';
 import { type FSWatcher, type Stats, watch } from 'node:fs';
@@ -20,8 +20,8 @@ export class ContentFolder {
   readonly #folder: string;
   readonly #logger: Logger;
   /**
-   * For each verified digest, the file's inode, size and modification time (`signature`), and whether the file is
-   * intact.
+   * For each verified or trusted blob, the file's inode, size and modification time (`signature`), and whether the file
+   * is intact.
    */
   readonly #checked = new Map<string, { readonly signature: string; readonly isWhole: Promise<boolean> }>();
   readonly #damaged = new Set<string>();
@@ -37,7 +37,10 @@ export class ContentFolder {
     this.#logger = logger;
   }
 
-  /** `onChange` is called when a blob is added or removed, often several times per blob. */
+  /**
+   * Starts watching the store. `onChange` is called when a blob is added, removed or found to be damaged, often several
+   * times per blob.
+   */
   async watch(onChange: () => void): Promise<void> {
     this.#onChange = onChange;
     await mkdir(this.#folder, { recursive: true });
@@ -49,7 +52,7 @@ export class ContentFolder {
     this.#watcher?.close();
   }
 
-  /** Returns the hexadecimal digests of all blobs that can be served. */
+  /** Returns the hexadecimal digests of the stored blobs, except those known to be damaged. */
   async list(): Promise<string[]> {
     const names = (await readdir(this.#folder)).filter((name) => digestPattern.test(`sha256:${name}`));
     const before = this.#listed;
@@ -63,7 +66,10 @@ export class ContentFolder {
     return openArriving(this.#store, digest);
   }
 
-  /** Returns undefined if the blob is missing or damaged. The caller must close it. */
+  /**
+   * Opens a stored blob, which the caller must close. Returns undefined if the blob is missing, damaged or cannot be
+   * verified.
+   */
   async open(digest: string): Promise<Blob | undefined> {
     const name = digest.slice('sha256:'.length);
     const file = await open(join(this.#folder, name)).catch((error: NodeJS.ErrnoException) => {

@@ -27,9 +27,12 @@ export interface SourceAnswer {
 }
 
 export interface Peers {
-  /** Returns a node that has the blob and is not in `failed`, or undefined if there is none. */
+  /**
+   * Returns a source for the blob (a node, or the cluster's cache) that is not in `failed`, or undefined if there is
+   * none.
+   */
   find(digest: string, failed: readonly string[]): Promise<Source | undefined>;
-  /** @throws Error when the node does not have it or cannot be reached */
+  /** @throws Error if the source does not have the blob or cannot be reached */
   fetch(source: Source, digest: string, offset: number, signal: AbortSignal): Promise<SourceAnswer>;
 }
 
@@ -56,8 +59,8 @@ export class Download implements Blob {
   }
 
   /**
-   * Resolves once a source has responded, or to undefined if no node has the blob or the first sources all fail.
-   * `offset` is where reading will start. The caller must close the result.
+   * Resolves once a source has responded, or to undefined if there is no source or the first sources all fail. `offset`
+   * is where reading will start. The caller must close the result.
    */
   static async begin(digest: string, peers: Peers, logger: Logger, offset = 0): Promise<Download | undefined> {
     const download = new Download(digest, peers, logger);

@@ -12,7 +12,10 @@ const bufferBytes = 1024 * 1024;
 const bufferCount = 3;
 const readBytes = 64 * 1024;
 const maxHeadBytes = 16 * 1024;
-/** The transfer fails if the reader keeps it paused for this many periods of `silenceLimitMs`. */
+/**
+ * The transfer fails once this many periods of `silenceLimitMs`, in total, have expired while the reader kept it
+ * paused.
+ */
 const maxWaits = 20;
 
 export interface LeanRequest {
@@ -37,7 +40,7 @@ export interface LeanAnswer {
   readonly body: AsyncGenerator<Buffer>;
 }
 
-/** @throws Error if the server is unreachable or its response is not HTTP */
+/** @throws Error if the server is unreachable or too slow, if its response is not supported, or if the signal aborts */
 export async function leanGet(request: LeanRequest): Promise<LeanAnswer> {
   request.signal.throwIfAborted();
   const transfer = new Transfer(request);
@@ -110,7 +113,7 @@ class Transfer {
     }
     const end = Math.min(bytes, at + this.#left!);
     this.#left! -= end - at;
-    // This runs for every 16 KiB, so it must not allocate.
+    // This runs for every 16 KiB, so it copies into the reused buffers instead of allocating.
     while (at < end) {
       const copied = buffer.copy(this.#current, this.#filled, at, end);
       at += copied;

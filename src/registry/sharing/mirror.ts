@@ -6,9 +6,9 @@
  * It listens on loopback and requires the secret in containerd's `hosts.toml`, so other programs and host-network pods
  * get nothing.
  *
- * The mirror does not resolve names, not even those with a digest. containerd must resolve them at the registry, which
- * also checks the credentials. Only if the registry is unavailable does the agent supply the last known digest, for one
- * pull (`StandIns`).
+ * The mirror normally does not resolve names, not even those with a digest. containerd resolves them at the registry,
+ * which also checks the credentials. The exception is a name for which the agent supplies a digest during a pull
+ * (`StandIns`), for example because the registry is unavailable.
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';

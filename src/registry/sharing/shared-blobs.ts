@@ -18,8 +18,8 @@ export class SharedBlobs {
   }
 
   /**
-   * Opens a blob for another node. Returns undefined if it is neither stored nor being downloaded. The caller must
-   * close it.
+   * Opens a blob for another node. Returns undefined if there is neither an intact stored copy nor a download of known
+   * size. The caller must close it.
    */
   async offer(digest: string): Promise<Blob | undefined> {
     const { content } = this.#options;
@@ -36,7 +36,7 @@ export class SharedBlobs {
     return Download.begin(digest, peers, logger, offset);
   }
 
-  /** Opens a blob from this node, or else from another. The caller must close it. */
+  /** Opens a blob from this node, or else from another node or the cluster's cache. The caller must close it. */
   async get(digest: string): Promise<Blob | undefined> {
     return (await this.#options.content.open(digest)) ?? this.fetch(digest);
   }

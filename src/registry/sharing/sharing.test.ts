@@ -39,7 +39,7 @@ interface Node {
   readonly ingest: string;
 }
 
-/** A set of peer nodes, tried in the order in which they were added. `cut` can tamper with transfers. */
+/** A set of in-process fake nodes, tried in the order in which they were added. `cut` can tamper with transfers. */
 class Nodes {
   readonly all = new Map<string, Node>();
   readonly asked: string[] = [];

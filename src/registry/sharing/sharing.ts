@@ -28,7 +28,10 @@ export interface ImageSharingOptions {
   readonly cache?: CacheClient | undefined;
   /** Queries the masters for a source. Returns undefined if no other node has the blob. */
   readonly find: (digest: string, failed: readonly string[]) => Promise<Source | undefined>;
-  /** Called with the hexadecimal digests of all blobs that this node can serve, at startup and after every change. */
+  /**
+   * Called with the hexadecimal digests of this node's stored blobs, except those known to be damaged, at startup and
+   * shortly after changes.
+   */
   readonly onContent: (digests: readonly string[]) => void;
   readonly logger: Logger;
 }
@@ -57,7 +60,7 @@ export class ImageSharing {
     this.#blobs = new SharedBlobs({ content: this.#content, peers: this.#cached ?? nodes, logger });
   }
 
-  /** @throws Error if containerd's directory cannot be watched */
+  /** @throws Error if containerd's directory cannot be watched or the mirror cannot listen */
   static async start(options: ImageSharingOptions): Promise<ImageSharing> {
     const sharing = new ImageSharing(options);
     await sharing.#content.watch(() => sharing.#reportSoon());

@@ -1,6 +1,6 @@
 /**
- * The digests to which image names resolve while their registry is unavailable. Each entry lasts only for the pulls for
- * which the agent set it.
+ * The digests to which the mirror resolves image names in place of their registry, for example while it is unavailable.
+ * Each entry lasts only for the pulls for which the agent set it.
  */
 
 export class StandIns {

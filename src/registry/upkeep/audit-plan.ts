@@ -11,13 +11,13 @@ import type { Survey } from '../reconcile/survey.ts';
 import { judgeUnrecordedCopy, neededBlobs, neededKey } from './plan.ts';
 
 export interface AuditPlan {
-  /** Copies that are on a disk and not in the record. */
+  /** Copies that are on a disk and are to be added to their record. */
   readonly found: { readonly blob: ImageBlob; readonly node: NodeAddress }[];
   /** Copies that are in the record and not on the disk. */
   readonly missing: { readonly blob: ImageBlob; readonly node: NodeAddress }[];
   /**
    * The blob files to remove. For a surplus copy, `others` lists the nodes that keep the blob. `others` is absent if
-   * the blob itself was deleted.
+   * the blob has no record in any namespace.
    */
   readonly remove: { readonly digest: Digest; readonly node: NodeAddress; readonly others?: readonly NodeAddress[] }[];
   /** Manifest copies from other epochs that can be removed, because their image exists in the cluster. */

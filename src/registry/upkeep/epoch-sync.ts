@@ -1,4 +1,7 @@
-/** Keeps each node's files of this epoch (`../blobs/epoch-files.ts`) in line with the records, sending only changes. */
+/**
+ * Keeps each node's files of this epoch (`../blobs/epoch-files.ts`) in line with the records, sending only what a node
+ * is not known to have.
+ */
 import { Semaphore } from '../../lib/async/semaphore.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { NodeAddress } from '../blobs/node-store.ts';
@@ -28,7 +31,7 @@ export class EpochSync {
     this.#options = options;
   }
 
-  /** Resets the tracked state to what the disks contain. */
+  /** Resets the tracked blob markers to what the disks contain. Manifest copies are listed again in the next run. */
   reset(disks: readonly Disk[]): void {
     const knownOf = ({ blobs }: Disk) => new Set([...blobs.keys()].filter((digest) => blobs.get(digest)?.isKnown));
     this.#sent = new Map(disks.map((disk) => [disk.node.name, { known: knownOf(disk) }]));

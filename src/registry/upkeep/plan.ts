@@ -4,7 +4,7 @@ import { liveHolds } from '../holds.ts';
 
 export interface NodeFacts {
   readonly isReady: boolean;
-  /** When `isReady` last changed. */
+  /** When the node's Ready condition last changed or, if that is unknown, when the node was created. */
   readonly sinceMs: number;
 }
 
@@ -18,7 +18,10 @@ export interface Observed {
 
 export interface Plan {
   readonly remove: readonly ImageBlob[];
-  /** Blobs with too few copies. `holders` are the ready nodes that have one. */
+  /**
+   * Needed blobs with too few copies, of which at least one is on a ready node. `holders` are the ready nodes that have
+   * one.
+   */
   readonly copy: readonly { readonly blob: ImageBlob; readonly holders: readonly string[] }[];
   /** Blobs with too many copies. */
   readonly trim: readonly { readonly blob: ImageBlob; readonly keep: readonly string[] }[];

@@ -1,7 +1,7 @@
 /**
  * The leader's registry maintenance. It re-replicates blobs, and removes unneeded ones, first from the cluster state
- * and then from disks. It also evicts cached images that exceed their cache's size. A pass runs when images, blobs,
- * settings or node readiness change, and a periodic audit compares the disks with the records.
+ * and then from disks. It also evicts cached images that exceed their cache's size. A pass runs on a timer and when
+ * images, tags, blobs, settings or node readiness change. A periodic audit compares the disks with the records.
  */
 
 import type { Node } from '../../api/generated/types/core-v1.ts';
@@ -31,13 +31,15 @@ import { type NodeFacts, neededBlobs, neededKey, type Observed, type Plan, planU
 /** Changes within this time share one pass. */
 const settleMs = 1_000;
 /**
- * After each pass, the next one waits this many times its duration, up to `maxRestMs`, so that constant pushes to a
- * large registry do not saturate the leader.
+ * After a pass, one triggered by a change waits this many times its duration, up to `maxRestMs`, so that constant
+ * pushes to a large registry do not saturate the leader.
  */
 const restFactor = 20;
 const maxRestMs = 20_000;
 const retryMs = 10_000;
-/** The interval between audits of the disks. */
+/**
+ * The longest interval between audits of the disks. Some changes, such as a node becoming ready, trigger one sooner.
+ */
 const auditMs = 600_000;
 /**
  * An audit connects to every node. Each node beyond `nodesWithoutPause` adds this much to the minimum pause between
@@ -71,7 +73,9 @@ export class Upkeep {
   readonly #events: EventRecorder;
   /** Images whose missing layers have been reported. */
   #incomplete = new Set<string>();
-  /** The current value of each Node's {@link unrecordedLayersAnnotation}. */
+  /**
+   * The value of each Node's {@link unrecordedLayersAnnotation} that this leader last saw in a watch event or wrote.
+   */
   readonly #unrecorded = new Map<string, string | undefined>();
   #isAuditDue = false;
   #cancelTimer: (() => void) | undefined;
@@ -192,7 +196,7 @@ export class Upkeep {
     );
   }
 
-  /** Records an event when an image is first seen to have a layer that is on no existing node. */
+  /** Records an event when a pushed image is first seen to have a layer whose record lists no existing node. */
   #reportMissing({ blobs, images }: RegistryState, { nodes }: Observed): void {
     const lost = blobs.filter(({ spec }) => !spec.nodes.some((name) => nodes.has(name)));
     const keys = new Set(lost.map(({ metadata, spec }) => neededKey(metadata?.namespace, spec.digest)));
@@ -210,7 +214,9 @@ export class Upkeep {
     }
   }
 
-  /** Evicts the cached images that exceed their cache's size limit. */
+  /**
+   * Evicts unused images from caches that exceed their size limit, and those of registries that are no longer cached.
+   */
   async #evict(caches: readonly CacheSettings[]): Promise<void> {
     const { pods, logger } = this.#options;
     const [images, tags, blobs] = await Promise.all([

@@ -57,7 +57,7 @@ export class Cluster {
   readonly #namespaces = new Map<string, Labels>();
   readonly #services = new Services();
 
-  /** The existing nodes, interleaved by zone so that a search through only some of them samples the zones evenly. */
+  /** The existing nodes, interleaved by zone so that a search through only some of them covers several zones. */
   get nodes(): readonly NodeInfo[] {
     return this.#nodes.list;
   }
@@ -66,7 +66,7 @@ export class Cluster {
     return this.#nodes.get(name);
   }
 
-  /** The resource figures of all nodes, in arrays indexed by each node's `slot`. */
+  /** The CPU, memory and pod-count figures of all nodes, in arrays indexed by each node's `slot`. */
   get columns(): NodeColumns {
     return this.#nodes.table.columns;
   }
@@ -84,22 +84,28 @@ export class Cluster {
     return this.#nodes.hasTaints;
   }
 
-  /** Whether any node has reported its images. */
+  /** Whether any node has ever reported images. It stays true after that node is gone. */
   get hasImages(): boolean {
     return this.#nodes.hasImages;
   }
 
-  /** Changes whenever node labels, taints or the set of nodes change. */
+  /**
+   * Changes whenever the set of nodes, or a node's labels, taints, `unschedulable` or declared features change. It also
+   * changes when the topology cache overflows.
+   */
   get version(): number {
     return this.#nodes.version;
   }
 
-  /** The number of pod additions and removals so far. */
+  /** The number of pod additions and removals so far, excluding the hypothetical ones of `whatIf`. */
   get changes(): number {
     return this.#changes;
   }
 
-  /** Returns the counts of the placed pods that match. */
+  /**
+   * Returns the counts of the placed pods that match. During {@link expecting}, they also include matching nominated
+   * pods of that shape.
+   */
   count(matcher: PodMatcher): PodCount {
     const expected = this.#expecting && this.#expected.of(this.#expecting);
     return this.#matched.of(matcher, this.#byShape, this.namespaceLabels, expected);
@@ -156,7 +162,10 @@ export class Cluster {
     const entry = this.#nodes.entry(node.name);
     const removed: PodInfo[] = [];
     const added: PodInfo[] = [];
-    /** Added pods and their nominated slots. The nomination is suspended meanwhile, so that no pod counts twice. */
+    /**
+     * The added pods of the shape in `#expecting`, and their nominated slots. The nomination is suspended meanwhile, so
+     * that no pod counts twice.
+     */
     const arrived: [PodInfo, number | undefined][] = [];
     const change: Change = {
       remove: (pod) => {
@@ -183,7 +192,7 @@ export class Cluster {
     }
   }
 
-  /** Records that the pod is nominated for the node. An empty name clears the nomination. */
+  /** Records that the pod is nominated for the node. An empty or unknown node name clears the nomination. */
   expect(pod: PodInfo, nodeName: string): void {
     this.#expected.set(pod, this.node(nodeName)?.slot);
   }
@@ -200,7 +209,10 @@ export class Cluster {
     }
   }
 
-  /** Adds or updates a node. Returns whether it is new or anything that filter plugins read has changed. */
+  /**
+   * Adds or updates a node. Returns whether it is new, or its labels, taints, `unschedulable`, declared features or
+   * allocatable resources changed.
+   */
   setNode(facts: NodeFacts): boolean {
     return this.#nodes.set(facts);
   }

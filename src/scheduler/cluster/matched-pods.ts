@@ -1,6 +1,6 @@
 /**
- * Caches the counts of placed pods for each matcher. A count is created on first use, updated incrementally, and
- * evicted when it is no longer used.
+ * Caches the counts of placed pods for each matcher. A count is created on first use and updated incrementally. When
+ * the cache is full, one that was not used recently is evicted.
  */
 import type { PodShape } from '../types.ts';
 import { MatcherIndex, type NamespaceLabels, type PodMatcher } from './matcher.ts';
@@ -24,7 +24,7 @@ interface Kept {
   readonly count: PodCount;
   /** Whether the count was used since `#evict` last examined it. */
   wasAsked: boolean;
-  /** The number of hypothetical changes applied to the count. */
+  /** The number of entries of `#whatIfChanges` that have been applied to the count. */
   learnt: number;
 }
 

@@ -12,7 +12,10 @@ type MatchedPod = Pick<PodShape, 'namespace' | 'labels' | 'ownerUid'>;
 
 export interface PodMatcher {
   readonly id: string;
-  /** An index key from {@link marksOf} that every matching pod has, if there is one. */
+  /**
+   * An index key from {@link marksOf} that every matching pod has. If undefined, the matcher is tested against every
+   * pod.
+   */
   readonly mark: string | undefined;
   /** Whether the matcher depends on namespace labels, which may change. */
   readonly asksNamespaces: boolean;

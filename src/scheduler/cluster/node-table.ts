@@ -7,7 +7,7 @@ const columns = [
   'podRoom',
   'cpuCapacity',
   'cpuRequested',
-  /** The CPU in use as scoring sees it: the requests, plus a default for pods without requests. */
+  /** The CPU in use as scoring sees it: the requests, with a default for each pod that has no CPU request. */
   'cpuScored',
   'memoryCapacity',
   'memoryRequested',

@@ -66,7 +66,10 @@ export class Nodes {
     return entry;
   }
 
-  /** Adds or updates a node. Returns whether it is new or anything that filter plugins read has changed. */
+  /**
+   * Adds or updates a node. Returns whether it is new, or its labels, taints, `unschedulable`, declared features or
+   * allocatable resources changed.
+   */
   set(facts: NodeFacts): boolean {
     const change = this.entry(facts.name).setFacts(facts);
     if (facts.images.size > 0) this.#hasImages = true;

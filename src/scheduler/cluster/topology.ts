@@ -9,7 +9,10 @@ export interface NodeRule {
   includes(node: NodeInfo): boolean;
 }
 
-/** An immutable partition of the nodes into domains. A new partition is built when nodes change. */
+/**
+ * An immutable partition of the nodes into domains. A node that lacks the label, or that the rule excludes, is in no
+ * domain. A new partition is built when the version of the nodes changes.
+ */
 export class Topology {
   /** The domain of each node, by slot. */
   readonly #domainOf: Int32Array;

@@ -4,8 +4,8 @@ import { type ExtenderConfiguration, extenderFields } from '../extenders/configu
 import type { Plugin } from '../framework/plugin.ts';
 
 /**
- * The plugin methods of each extension point. A method that computes state is enabled and disabled together with the
- * methods that use the state.
+ * The plugin methods of each extension point. A method that computes state is disabled together with the methods that
+ * use the state, so disabling either `preFilter` or `filter` disables both.
  */
 export const extensionPoints = {
   preEnqueue: ['preEnqueue'],

@@ -29,7 +29,10 @@ export interface ExtenderConfiguration {
   readonly httpTimeout?: string;
   /** The extender caches nodes and pods itself, and receives only their names or UIDs. */
   readonly nodeCacheCapable?: boolean;
-  /** The extender is called only for pods that request one of these resources. If absent, it is called for all pods. */
+  /**
+   * The extender is called only for pods that request one of these resources. If absent or empty, it is called for all
+   * pods.
+   */
   readonly managedResources?: readonly { readonly name: string; readonly ignoredByScheduler?: boolean }[];
   /** If the extender fails, pods are scheduled without it. */
   readonly ignorable?: boolean;

@@ -1,6 +1,6 @@
 /**
- * Calls the extenders for one pod at a time, because they expect this from kube-scheduler. Pods that need no extender
- * are decided meanwhile.
+ * Makes the filter, prioritize and preempt calls to the extenders for one pod at a time, because they expect this from
+ * kube-scheduler. Pods that need no extender are decided meanwhile.
  */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { Semaphore } from '../../lib/async/semaphore.ts';

@@ -1,6 +1,6 @@
 /**
- * The HTTP client for one extender, using kube-scheduler's extender API v1. Field names are capitalized in requests and
- * case-insensitive in responses, as in Go's JSON encoding.
+ * The HTTP client for one extender, using kube-scheduler's extender API v1. That API's field names are capitalized in
+ * requests and case-insensitive in responses, as in Go's JSON encoding.
  */
 import { readFileSync } from 'node:fs';
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';

@@ -1,4 +1,7 @@
-/** The configured extenders, called in order. An ignorable extender that fails is skipped. */
+/**
+ * The configured extenders. Filter and preempt calls are made in order, and prioritize calls concurrently. An ignorable
+ * extender that fails is skipped.
+ */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import type { Plugin } from '../framework/plugin.ts';
 import type { PodShape } from '../types.ts';

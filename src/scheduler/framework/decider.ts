@@ -1,8 +1,9 @@
 /**
- * Chooses a node for a pod: filters find enough fitting nodes, and scores select among them.
+ * Chooses a node for a pod: filters find enough fitting nodes, and scores select among them. The search is skipped if
+ * the pod fits on its nominated node or, in a large cluster, on a runner-up of an earlier search.
  *
- * In a large cluster only some nodes are examined. Each search starts where the last one ended, so every node gets its
- * turn.
+ * In a large cluster a search stops once it has enough fitting nodes. The next one starts where it ended, so every node
+ * gets its turn.
  */
 import type { Cluster } from '../cluster/cluster.ts';
 import type { NodeInfo, PodInfo, PodShape } from '../types.ts';
@@ -14,7 +15,10 @@ import { RunnersUp } from './runners-up.ts';
 import { type Scores, scoreNodes } from './scores.ts';
 import { type Candidates, SharedAnswers } from './shared-answers.ts';
 
-/** In a cluster of up to this many nodes, all are examined. */
+/**
+ * The minimum number of fitting nodes at which a search may stop. In a cluster of up to this many nodes, a search
+ * examines all of them.
+ */
 const fewNodes = 100;
 const leastPercent = 5;
 
@@ -80,7 +84,7 @@ export class Decider {
     return { node: fitting[best]! };
   }
 
-  /** Returns enough fitting nodes to choose from. */
+  /** Returns the fitting nodes that one search finds. In a large cluster, that may be only some of them. */
   fitting(pod: PodInfo): readonly NodeInfo[] {
     return this.#search(pod, this.#enough(pod)).fitting;
   }
@@ -200,8 +204,8 @@ export class Decider {
   }
 
   /**
-   * Runs the filters twice, without and with the pods nominated for the node. Both must pass, because the nominated
-   * pods may end up elsewhere.
+   * Runs the filters that are not shared. If nominated pods take precedence on the node, runs them again with those
+   * pods added. Both runs must pass, because the nominated pods may end up elsewhere.
    */
   #refusedNow(pod: PodInfo, node: NodeInfo, prepared: Prepared): [Plugin, Refusal] | undefined {
     const found = this.#framework.refusalOf(pod, node, prepared);
@@ -221,8 +225,8 @@ export class Decider {
   }
 
   /**
-   * Returns how many fitting nodes are enough to choose from. For a pod without preferences, the best of a hundred
-   * suffices.
+   * Returns how many fitting nodes are enough to choose from. Unless a percentage is configured, a hundred suffice for
+   * a pod without preferred affinity.
    */
   #enough({ shape }: PodInfo): number {
     const count = this.#cluster.nodes.length;

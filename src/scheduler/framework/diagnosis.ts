@@ -19,7 +19,8 @@ export interface Diagnosis {
 type Gathered = Refused & { readonly nodes: NodeInfo[] };
 
 /**
- * Groups nodes by refusal. Plugins return the same object for the same reasons, so thousands of nodes form few groups.
+ * Groups nodes by Refusal object. Plugins usually return the same object for the same reasons, so thousands of nodes
+ * form few groups.
  */
 export class Refusals {
   readonly #byRefusal = new Map<Refusal, Gathered>();
@@ -43,7 +44,7 @@ export function refusingPlugins({ refused, everywhere }: Diagnosis): Set<Plugin>
   return new Set([...(everywhere ? [everywhere] : []), ...refused].map(({ plugin }) => plugin));
 }
 
-/** Whether every node would refuse the pod regardless of which pods run where. */
+/** Whether every node was refused by a node-local filter for a reason that would hold even on an empty node. */
 export function needsOtherNodes({ refused, everywhere }: Diagnosis): boolean {
   return !everywhere && refused.every(({ plugin, refusal }) => refusal.isFinal && looksAtOneNode(plugin));
 }

@@ -16,11 +16,14 @@ type With<Point extends keyof Plugin> = Plugin & Required<Pick<Plugin, Point>>;
 const having = <Point extends keyof Plugin>(plugins: readonly Plugin[], point: Point): With<Point>[] =>
   plugins.filter((plugin): plugin is With<Point> => plugin[point] !== undefined);
 
-/** The filters that apply to a pod, each with its PreFilter state. */
+/** The result of PreFilter: the filters that apply to a pod and are not shared, each with its state. */
 export interface Prepared {
   readonly plugins: readonly With<'filter'>[];
   readonly states: readonly unknown[];
-  /** The plugins that did not skip the pod. */
+  /**
+   * The plugins that did not skip the pod. If a plugin refused it for all nodes, this is instead the whole list that
+   * `prepare` was given.
+   */
   readonly concerned: readonly Plugin[];
   /** If set, the names of the only eligible nodes. */
   readonly onlyNodes: ReadonlySet<string> | undefined;

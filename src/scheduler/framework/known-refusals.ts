@@ -1,7 +1,8 @@
 /**
  * Caches why pods fit nowhere, so that similar pods need not scan all nodes again. If only node-local filters refused,
  * the result holds for all pods with the same needs, and only nodes with newly freed capacity must be checked. Any
- * other result holds for identical pods until the cluster changes.
+ * other result holds for identical pods until the cluster changes. An event other than `pod-placed` or `pod-gone`
+ * clears the whole cache.
  */
 import type { NodeInfo, PodInfo, PodShape } from '../types.ts';
 import type { Decider } from './decider.ts';

@@ -1,6 +1,6 @@
 /**
- * Tracks the pods for which others were preempted. Their capacity is reserved against pods of lower or equal priority
- * until they are placed.
+ * Tracks the pods that are nominated for a node, usually because others were preempted for them. Their capacity is
+ * reserved against pods of lower or equal priority until they are placed or the nomination is cleared.
  */
 import type { PodInfo, PodShape } from '../types.ts';
 

@@ -5,7 +5,8 @@
  * The points up to `reserve` are synchronous and read the live cluster state. Nothing else runs meanwhile, so nothing
  * has to be copied. `docs/internals/scheduler.md` has an example.
  *
- * A plugin's verdict must depend only on the pod's `shape`, because it is reused for all identical pods.
+ * Of the pod, a plugin's filter and score may read only the `shape`, because their results are reused for identical
+ * pods.
  */
 import type { ClusterView } from '../cluster/cluster.ts';
 import type { NodeInfo, PodInfo } from '../types.ts';
@@ -31,7 +32,10 @@ export type ClusterEvent =
   | { readonly type: 'node-gone' }
   /** The pod was bound, or is about to be. */
   | { readonly type: 'pod-placed'; readonly node: NodeInfo; readonly pod: PodInfo }
-  /** The pod was deleted or has finished. A change of labels or requests is `pod-gone` followed by `pod-placed`. */
+  /**
+   * The pod no longer uses the node, for example because it was deleted, has finished or could not be bound. A change
+   * of labels or requests is `pod-gone` followed by `pod-placed`.
+   */
   | { readonly type: 'pod-gone'; readonly node: NodeInfo; readonly pod: PodInfo }
   | { readonly type: 'namespace-changed' }
   /**
@@ -46,13 +50,13 @@ export interface Rescue {
   readonly cluster: ClusterView;
   /** The nodes where preemption might help, grouped by refusal. */
   readonly curable: readonly (readonly NodeInfo[])[];
-  /** The node on which pods were already preempted for this pod. */
+  /** The node for which this pod is already nominated, usually after an earlier preemption. */
   readonly nominatedNode: NodeInfo | undefined;
   /** Runs all filters against the current cluster state, for use inside `cluster.whatIf`. */
   refusalOf(pod: PodInfo, node: NodeInfo): Refusal | undefined;
   /**
-   * A quick check outside `whatIf`: whether a cross-node filter refuses this node and, according to its `mayCure`,
-   * removing no pod from it would help.
+   * A quick check outside `whatIf`: whether a cross-node filter refuses this node with a final refusal, or with one
+   * that, according to its `curedBy` and `mayCure`, no pod's removal from the node would lift.
    */
   staysRefused(node: NodeInfo): boolean;
 }
@@ -117,8 +121,8 @@ export interface Plugin<State = unknown, ScoreState = unknown> {
   normalize?(scores: Float64Array): void;
 
   /**
-   * Reserve: the pod was assigned to the node. For a gang member it is first called and undone once, to test whether
-   * all members fit.
+   * Reserve: the pod was assigned to the node. While a gang is being decided, it is also called and undone for each
+   * member that fits, to test whether enough members fit together.
    */
   reserve?(pod: PodInfo, node: NodeInfo): void;
   /** Undoes `reserve`. It may be called without a preceding `reserve`. */
@@ -166,14 +170,14 @@ export function definePlugin<State, ScoreState = undefined>(plugin: Plugin<State
 export const refusal = (reason: string): Refusal => ({ reasons: [reason], isFinal: false });
 export const finalRefusal = (reason: string): Refusal => ({ reasons: [reason], isFinal: true });
 
-/** Scales the scores proportionally, so that the highest is 100. */
+/** Scales the scores proportionally, so that the highest is 100. Does nothing if no score is positive. */
 export function scaleToBest(scores: Float64Array): void {
   let best = 0;
   for (const score of scores) if (score > best) best = score;
   if (best > 0) for (let i = 0; i < scores.length; i++) scores[i]! *= maxScore / best;
 }
 
-/** Inverts penalty scores: 0 becomes 100, and the highest becomes 0. */
+/** Inverts penalty scores: 0 becomes 100, and the highest becomes 0 unless all are 0. */
 export function scaleFromWorst(scores: Float64Array): void {
   scaleToBest(scores);
   for (let i = 0; i < scores.length; i++) scores[i] = maxScore - wholePoints(scores[i]!);

@@ -15,7 +15,7 @@ const maxShapes = 1_000;
 const zone = 'topology.kubernetes.io/zone';
 
 interface Kept {
-  /** Each node with its change count at the time of the search. They are used from the end. */
+  /** Each node with its change count at the time of the search. The last entry is used first. */
   readonly nodes: (readonly [node: NodeInfo, changes: number])[];
   readonly clusterChanges: number;
 }

@@ -7,7 +7,7 @@ import { wholePoints } from './plugin.ts';
 export interface Scores {
   /** The total score of each node, in the order of the nodes, like the arrays in `byPlugin`. */
   readonly totals: Float64Array;
-  /** The weighted scores. Plugins that would not distinguish the nodes are omitted. */
+  /** The weighted scores by plugin name. Plugins whose PreScore skipped the pod are omitted. */
   readonly byPlugin: ReadonlyMap<string, Float64Array>;
 }
 

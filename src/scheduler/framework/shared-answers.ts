@@ -1,6 +1,6 @@
 /**
- * Splits the nodes into candidates and those refused by static properties (labels, taints, cordon). The result is
- * shared by all pods with the same node requirements, until a node changes.
+ * Splits the nodes into candidates and those refused by static properties (labels, taints, cordon, declared features).
+ * The result is shared by all pods with the same node requirements, until the cluster's node version changes.
  */
 import type { Cluster } from '../cluster/cluster.ts';
 import type { NodeInfo, PodInfo, PodShape } from '../types.ts';

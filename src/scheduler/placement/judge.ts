@@ -16,9 +16,12 @@ export interface Verdict {
   /** The rules that placements violated. */
   readonly broken: readonly string[];
   readonly placed: number;
-  /** A workload's pod count in its fullest node or zone minus that in its emptiest, averaged over workloads. */
+  /**
+   * A workload's pod count in its fullest node or zone minus that in its emptiest, averaged over workloads. Nodes that
+   * its node selector or affinity excludes do not count.
+   */
   readonly skew: { readonly host: number; readonly zone: number };
-  /** The standard deviation of node utilization, in percent. */
+  /** The standard deviation of the requested share of each uncordoned node, in percent. */
   readonly deviation: { readonly cpu: number; readonly memory: number };
 }
 

@@ -1,6 +1,6 @@
 /**
  * Replays scenarios on our scheduler and compares it with kube-scheduler, as recorded by `./trimast bench placement`.
- * Ours must break no rule, place as many pods, and spread pods and load as evenly.
+ * Ours must break no rule, place as many pods, and spread pods and load about as evenly.
  */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';

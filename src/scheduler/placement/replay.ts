@@ -7,8 +7,8 @@ import { podOf, podsOf, type Scenario, type Workload } from './scenario.ts';
 export interface Target {
   addNodes(nodes: readonly Node[]): void | Promise<void>;
   /**
-   * Creates the workload's ReplicaSet, which no controller acts on.
-   * @returns its UID
+   * Provides an owner for the workload's pods. On a real cluster, that is a ReplicaSet which no controller acts on.
+   * @returns the UID for the pods' owner reference
    */
   addOwner(workload: Workload): string | Promise<string>;
   /** Resolves when the pod is bound or is known to be unschedulable for now. */

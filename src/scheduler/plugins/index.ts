@@ -29,11 +29,11 @@ export interface PluginOptions
     VolumeBindingOptions,
     InterPodAffinityOptions,
     DynamicResourcesOptions {
-  /** For DefaultBinder. If absent, no pod is bound. */
+  /** For DefaultBinder, which throws if it has to bind a pod without a client. */
   readonly client?: Pick<ApiClient, 'bind'> | undefined;
   /** For NodeResourcesFit: how nodes are scored. */
   readonly scoringStrategy?: ScoringStrategy | undefined;
-  /** For NodeResourcesFit: resources that other components manage. */
+  /** For NodeResourcesFit: resources that its filter does not check, because other components manage them. */
   readonly ignoredResources?: readonly string[] | undefined;
   /** For NodeResourcesFit: ignores all resources whose names have one of these domains. */
   readonly ignoredResourceGroups?: readonly string[] | undefined;

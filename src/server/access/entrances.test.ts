@@ -50,7 +50,7 @@ function connect<S extends DescService>(service: S, as: string, address = e.grpc
   return client;
 }
 
-/** Adds the user, and stores the certificate as `file`. */
+/** Requests a certificate for a new user and, on success, stores it as `file`. Returns the server's response. */
 async function addUser(name: string, change: object = {}, file = name) {
   const key = createKey();
   const proof = Buffer.from(proveKey(key, userKeyPurpose(name))).toString('base64');

@@ -1,6 +1,6 @@
 /**
- * Applies the gate (revocation, access rules, limits and audit) to every call on the gRPC port, before its handler
- * runs.
+ * Applies the gate (revocation, access rules, limits and audit) to each gRPC call on the gRPC port, before its handler
+ * runs. For methods with the rule `rbac`, it checks only the credential and leaves the rest to the handler.
  */
 import type { TLSSocket } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
@@ -75,7 +75,10 @@ export class GrpcEntrance {
     });
   };
 
-  /** @throws ApiError */
+  /**
+   * Admits a call and returns the function that ends it, or undefined for a method with the rule `rbac`.
+   * @throws ApiError if the call is refused
+   */
   #enter(path: string, peer: Peer | undefined, metadata: grpc.Metadata): EndCall | undefined {
     if (!peer?.user)
       throw new ApiError('Unauthorized', 'a trusted client certificate with exactly one common name is required');

@@ -34,7 +34,10 @@ export const machineRoutes: Readonly<Record<string, AccessRule>> = {
   'GET /trimast/logs/removed/*': 'rbac',
 };
 
-/** @throws ApiError NotFound */
+/**
+ * Returns the access rule of a route.
+ * @throws ApiError NotFound if the route is not listed
+ */
 export function machineRule(method: string | undefined, path: string): AccessRule {
   const route = `${method} ${path}`;
   const [, rule] =

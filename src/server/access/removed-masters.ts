@@ -1,4 +1,7 @@
-/** A master's certificate is refused from its removal until a master of that name is admitted again. */
+/**
+ * Revokes a master's certificate on removal. The certificate is then refused until a master of that name is admitted
+ * again.
+ */
 import type { Revocations } from '../../apiserver/authentication/revocations.ts';
 import { identities } from '../../apiserver/types.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -7,7 +10,10 @@ import type { MemberRegistry } from '../cluster/member-registry.ts';
 
 type Directory = Pick<MemberDirectory, 'list'>;
 
-/** Implements `RevocationsOptions.isMaster`. */
+/**
+ * Whether a master of this name is a member, may be a member that has no name yet, or was added or announced after
+ * `revision`. Implements `RevocationsOptions.isMaster`.
+ */
 export function isAdmittedMaster(
   directory: Directory,
   registry: Pick<MemberRegistry, 'hasSince'>,

@@ -1,7 +1,7 @@
 /**
  * Keeps the S3 settings of volume backups in sync with those of state backups. While both use the same bucket, a change
- * of the state backups' endpoint, region, CA or keys is applied to volume backups too, after a probe has found the
- * volume repository with the new settings.
+ * of the state backups' endpoint, region, CA or keys is applied to volume backups too, unless that field was set
+ * separately. A probe must first find the volume repository with the new settings.
  */
 import type { Secret } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
@@ -77,7 +77,7 @@ export class StateFollower {
 
   /**
    * Runs one synchronization pass. New settings are stored only if a probe with them succeeds.
-   * @throws Error
+   * @throws Error if, for example, a probe or an API request fails
    */
   async pass(readState: () => Bucket | undefined): Promise<void> {
     const policy = await orMissing(this.#client.get<VolumeBackupPolicy>(backupResources.policies, policyKey));

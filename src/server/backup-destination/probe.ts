@@ -6,7 +6,10 @@ import type { Bucket } from './volume-access.ts';
 
 const repositoryIn = ({ to, s3 }: Bucket) => openTarget(`${to.replace(/\/+$/, '')}/volumes`, s3);
 
-/** Lists, writes and deletes below `volumes/`, as restic does. @throws BackupError */
+/**
+ * Lists, writes and deletes below `volumes/`, as restic does.
+ * @throws BackupError if a request fails, except for a denied delete
+ */
 export async function tryWriting(bucket: Bucket): Promise<void> {
   const target = repositoryIn(bucket);
   const name = `trimast-probe-${randomBytes(6).toString('hex')}`;
@@ -31,9 +34,9 @@ export async function hasRepository(bucket: Bucket): Promise<boolean> {
 }
 
 /**
- * Whether the credentials that nodes get can list or read the state backups. Without `state`, it checks whether they
- * can list `volumes.to`. Read-only.
- * @throws BackupError if the bucket does not respond
+ * Whether the credentials that nodes get can list or read the state backups. It assumes so for the same access key, and
+ * assumes not for another endpoint. Without `state`, it checks whether they can list `volumes.to`. Read-only.
+ * @throws BackupError if, for example, the bucket does not respond
  */
 export async function reachesStateBackups(volumes: Bucket, state: Bucket = volumes): Promise<boolean> {
   if (state !== volumes && state.s3.credentials.accessKeyId === volumes.s3.credentials.accessKeyId) return true;

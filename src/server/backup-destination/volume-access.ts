@@ -19,7 +19,9 @@ export interface Bucket {
 export const accessFields = ['endpoint', 'region', 'credentials', 'extraCa'] as const;
 export type Fingerprints = Readonly<Record<(typeof accessFields)[number], string>>;
 
-/** Returns the bucket of the volume backups, or undefined if they go to a directory or the keys are missing. */
+/**
+ * Returns the bucket of the volume backups, or undefined if the policy names no S3 destination or the keys are missing.
+ */
 export function volumeBucketOf(policy: VolumeBackupPolicy | undefined, secret: Secret | undefined): Bucket | undefined {
   const read = (key: string) => Buffer.from(secret?.data?.[key] ?? '', 'base64').toString() || undefined;
   const [accessKeyId, secretAccessKey] = [read('AWS_ACCESS_KEY_ID'), read('AWS_SECRET_ACCESS_KEY')];

@@ -1,5 +1,6 @@
 /**
- * The steps of an online CA rotation. Each step starts only after every member has completed the previous one:
+ * The steps of an online CA rotation. The rotation advances only after every member that is not skipped has completed
+ * the current step:
  *
  * - `trust`: members trust both CAs, and the old one signs.
  * - `issue`: the new CA signs, and every member gets a new certificate.

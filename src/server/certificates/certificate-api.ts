@@ -1,6 +1,7 @@
 /**
- * Serves `/trimast/certificates` on the API port and the gRPC port. Only current members can renew, and only their own
- * identity (`renewed-identity.ts`). Managing the CA is reserved for administrators.
+ * Serves `/trimast/certificates` on the API port and the gRPC port. Current masters, registered nodes and load
+ * balancers can renew, each only its own identity (`renewed-identity.ts`). Managing the CA is reserved for
+ * administrators.
  */
 
 import { X509Certificate } from 'node:crypto';
@@ -93,7 +94,10 @@ export class CertificateApi {
     this.#options = options;
   }
 
-  /** @throws ApiError */
+  /**
+   * Routes a request and returns the response body.
+   * @throws ApiError if the request is refused or the route is unknown
+   */
   async answer({ method, path, body, certificate, groups }: Question): Promise<object> {
     const administrator = () => {
       if (!groups.includes(identities.mastersGroup))
@@ -138,8 +142,8 @@ export class CertificateApi {
     const busy = change !== undefined && change.step !== 'done';
     const againMs = busy ? busyPauseMs : Math.min(quietPauseMs, (days * 86_400_000) / 20);
     const instructions = instructionsOf(change, record.signedBy);
-    // Requests renewal only if this master already signs with the new CA. Otherwise the member would get another
-    // certificate from the old CA.
+    // The rotation requests a renewal only if this master already signs with the new CA. Otherwise the member would get
+    // another certificate from the old CA.
     const replaced = instructions.renew && this.#options.signing?.certificate.fingerprint256 === change?.signer;
     const asked = madeAtMs(record.beginsMs, record.endsMs) < registry.renewBeforeMs;
     return { ...instructions, renew: replaced || asked, againMs };
@@ -232,8 +236,8 @@ export class CertificateApi {
   }
 
   /**
-   * Whether this master lacks the new CA's key and no member has a certificate from it. The rotation would then wait
-   * forever.
+   * Whether, in the step `issue`, this master lacks the new CA's key and no member has reported a certificate from that
+   * CA. The rotation could then wait forever.
    */
   #isKeyLost({ step, signer }: AuthorityChange): boolean {
     const signing = this.#signing();

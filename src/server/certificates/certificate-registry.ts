@@ -1,6 +1,6 @@
 /**
- * Stores the members' certificate reports and the progress of a CA rotation in the replicated state, under keys that
- * API clients cannot write.
+ * Stores the members' certificate reports, the progress of a CA rotation and the last request to renew all
+ * certificates. They are in the replicated state, under keys that API clients cannot write.
  */
 import type { X509Certificate } from 'node:crypto';
 import { isFromFuture } from '../../lib/clock.ts';
@@ -45,7 +45,10 @@ const kinds: Readonly<Record<string, MemberKind>> = {
   'system:masters': 'administrator',
 };
 
-/** Returns undefined if the certificate does not belong to a member. */
+/**
+ * Returns the kind that the certificate's organizations indicate, or undefined if they indicate neither a member nor an
+ * administrator.
+ */
 export function kindOf(certificate: X509Certificate): MemberKind | undefined {
   const { O = [] } = certificate.toLegacyObject().subject as { O?: string | string[] };
   const [found] = Object.keys(kinds).filter((organization) => [O].flat().includes(organization));

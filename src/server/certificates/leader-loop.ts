@@ -1,6 +1,6 @@
 /**
- * The leader's certificate loop. It advances a CA rotation, warns before certificates expire, and publishes the CAs to
- * aggregated API servers.
+ * The leader's certificate loop. It advances a CA rotation, warns before certificates expire, deletes the records of
+ * departed members, and publishes the CAs to aggregated API servers.
  */
 import { readFileSync } from 'node:fs';
 import { keepAuthenticationInfo } from '../../apiserver/authentication/authentication-info.ts';
@@ -65,7 +65,7 @@ export class CertificateLoop {
       );
   }
 
-  /** Warns once per certificate that is close to expiry. */
+  /** Warns about a certificate that has expired or is close to expiry, once per term of leadership. */
   #warn({ name, kind, beginsMs, endsMs }: CertificateRecord): void {
     const leftMs = endsMs - Date.now();
     const key = `${name} ${endsMs}`;

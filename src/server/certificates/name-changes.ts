@@ -6,7 +6,7 @@ import { isSameAddress } from './reserved-names.ts';
 
 export interface NameChanges {
   readonly missing: readonly string[];
-  /** The retired names, spelled as in the certificate. */
+  /** The certificate's names that are retired and not wanted, spelled as in the certificate. */
   readonly surplus: readonly string[];
 }
 

@@ -14,8 +14,8 @@ export interface OwnAuthority {
 }
 
 /**
- * Returns the file that holds the key of the CA with the fingerprint `authority` during a rotation. Other masters fetch
- * the key from this file.
+ * Returns the file that holds the key of the CA with the fingerprint `authority` during a rotation. This master serves
+ * the key to other masters from this file.
  */
 export function nextKeyFile({ files }: SigningAuthority, authority: string): string {
   // Each CA has its own file: masters on one host share the directory, and one may still be cleaning up after the last
@@ -52,7 +52,7 @@ export async function presentAuthority(signing: SigningAuthority): Promise<Autho
   return describe(withChain((await signing.load()).certificatePem, signing.certificate));
 }
 
-/** Returns the PEM of the signing CA and its chain up to the root. */
+/** Returns the PEM of the signing CA and its chain toward the root, as far as `pem` contains it. */
 function withChain(pem: string, signer: X509Certificate): string {
   const known = parseCertificates(pem);
   const way = [signer];

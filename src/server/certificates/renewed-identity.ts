@@ -54,7 +54,7 @@ export function renewedIdentity(
   );
 }
 
-/** @throws ApiError Forbidden */
+/** @throws ApiError Forbidden unless `commonName` is that of a current master */
 export function requireCurrentMaster(commonName: string, members: Pick<CurrentMembers, 'hasMaster'>): void {
   if (commonName.startsWith(masterPrefix) && members.hasMaster(commonName.slice(masterPrefix.length))) return;
   throw new ApiError('Forbidden', `"${commonName}" is not a master of this cluster: see "trimast member list"`);

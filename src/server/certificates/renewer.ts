@@ -57,8 +57,9 @@ export class CertificateRenewer {
   }
 
   /**
-   * Checks all certificates once, and renews those that are due.
-   * @throws Error if a step fails; the next call retries it
+   * Applies the current rotation step, renews the certificates that are due, and reports this master's certificate. A
+   * failed rotation step is only logged.
+   * @throws Error if a renewal or the report fails; the next call retries it
    */
   async look(): Promise<void> {
     const { config, registry, signing } = this.#options;
@@ -144,7 +145,8 @@ export class CertificateRenewer {
       const certificate = new X509Certificate(readFileSync(files.certFile));
       const signer = signing.certificate;
       if (change && change.step !== 'trust' && !certificate.verify(signer.publicKey)) return false;
-      // A certificate from a different CA is managed externally, and is not renewed here.
+      // A certificate from a different CA is assumed to be managed externally. Only a rotation replaces it, through the
+      // check above.
       if (!certificate.verify(signer.publicKey)) return true;
       const { missing, surplus } = nameChanges(certificate, names, retired);
       if (missing.length + surplus.length > 0) return false;

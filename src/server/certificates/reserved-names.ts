@@ -52,7 +52,7 @@ function addressOwner(address: string, { network, apiNames, masters, certificate
   return [network.virtualAddress, ...apiNames].some(isAddress) || certificate.checkIP(address) ? 'the API' : undefined;
 }
 
-/** Whether cluster DNS resolves the name to a Service. */
+/** Whether the name has the form of a Service's DNS name, such as `kubernetes.default` or one ending in `.svc`. */
 export function isServiceName(name: string, { clusterDomain }: Pick<ApiNetwork, 'clusterDomain'>): boolean {
   return /^kubernetes(\.default)?$|\.svc$/.test(name) || name.endsWith(`.svc.${clusterDomain}`);
 }

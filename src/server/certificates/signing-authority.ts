@@ -6,7 +6,7 @@ import { parseCertificates } from '../../lib/tls/pem.ts';
 import type { CertificateAuthority } from '../../pki/certificate-authority.ts';
 
 export interface SigningFiles {
-  /** A PEM file. It holds several CAs during a rotation. */
+  /** A PEM file. It may hold several certificates, such as a chain, or both CAs of a rotation. */
   readonly certFile: string;
   readonly keyFile: string;
 }
@@ -30,7 +30,7 @@ export class SigningAuthority {
     return existsSync(this.files.keyFile);
   }
 
-  /** @throws Error when the files cannot be used */
+  /** Returns the CA for signing, cached until its files change. Rejects if the files cannot be used. */
   load(): Promise<CertificateAuthority> {
     const signature = this.#signature();
     if (this.#loaded?.signature !== signature) this.#loaded = { signature, authority: this.#read() };

@@ -31,7 +31,10 @@ export class ClusterLevel {
     );
   }
 
-  /** Raises the cluster's feature level to `level`. Does nothing if it is already that high. */
+  /**
+   * Raises the cluster's feature level to `level`. Does nothing if it is already that high, or if the stored level
+   * changes concurrently.
+   */
   async raise(level: number, fenceTerm: number): Promise<void> {
     const known = this.#store.get(levelKey);
     if (level <= this.current) return;
@@ -73,7 +76,7 @@ export class ClusterLevel {
         };
         signal.addEventListener('abort', end, { once: true });
       } catch {
-        // The revision was compacted. The next watch starts from a later one.
+        // The watch could not start, for example because its revision was compacted. Try again after a pause.
         pause();
       }
     });

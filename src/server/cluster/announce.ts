@@ -1,7 +1,7 @@
 /**
- * Announces this master's addresses whenever they differ from the cluster's record, so changing the configuration is
- * enough to move a master. The leader cannot reach a master that has moved, so the announcement goes to any reachable
- * master.
+ * Announces this master's addresses and public key whenever they differ from the cluster's record, so changing the
+ * configuration is enough to move a master. The leader cannot reach a master that has moved, so while no leader is
+ * known, the announcement goes to any reachable master.
  */
 
 import * as grpc from '@grpc/grpc-js';

@@ -171,7 +171,10 @@ function unary<Request, Response>(
   };
 }
 
-/** @throws ClusterCallError FAILED_PRECONDITION */
+/**
+ * Schedules the restart.
+ * @throws ClusterCallError FAILED_PRECONDITION if the master would not start again
+ */
 function restartOrRefuse(restart: () => void): void {
   try {
     restart();

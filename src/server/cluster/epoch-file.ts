@@ -18,7 +18,7 @@ export function readEpoch(owner: Owner): KnownEpoch {
     const counts = clusterId === owner.clusterId && Number.isSafeInteger(epoch) && epoch >= configured.epoch;
     return counts ? { epoch, ...(proposer !== undefined && { proposer }) } : configured;
   } catch {
-    // The file is missing or unreadable. Most clusters stay in their first epoch and never write it.
+    // The file is missing, unreadable or not JSON. Most clusters stay in their first epoch and never write it.
     return configured;
   }
 }

@@ -1,4 +1,6 @@
-/** Holds the dispatcher's clients for the other masters, and keeps them in sync with the membership. */
+/**
+ * Holds the dispatcher's clients for the other masters. Each call of `current` updates them to match the membership.
+ */
 import type * as grpc from '@grpc/grpc-js';
 import { createLastSeenPeer, type LastSeenPeer } from '../../dispatcher/index.ts';
 import type { MemberDirectory } from './member-directory.ts';

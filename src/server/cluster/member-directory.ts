@@ -74,7 +74,10 @@ export function createMemberDirectory(
   };
 }
 
-/** Returns the voting members, which clients may use, with their address on the given port. */
+/**
+ * Returns the voting members, which clients may use, with their address on the given port. Members whose address is
+ * unknown are left out.
+ */
 export function servingMembers(
   directory: Pick<MemberDirectory, 'list'>,
   port: 'apiAddress' | 'grpcAddress',
@@ -90,27 +93,31 @@ export function configured(config: MasterConfig, id: number): MemberAddresses | 
   return member && { etcdAddress: '', ...member };
 }
 
-/** Returns the members that this master last knew, for tools that run while it is stopped. */
+/**
+ * Returns the members that this master last knew, for tools that run while it is stopped. It falls back to the
+ * configured members if the stored list is missing or lacks a gRPC address.
+ */
 export function knownMembers(config: MasterConfig): readonly MasterMember[] {
   const copy = readCopy(config);
   return copy.length > 0 && copy.every(({ grpcAddress }) => grpcAddress !== '') ? copy : config.members;
 }
 
-/** Returns an empty list if no copy exists, as at the first start. */
+/** Returns the first readable copy of the member list, or an empty list if there is none, as at the first start. */
 function readCopy(config: MasterConfig): readonly DirectoryMember[] {
   for (const file of copiesOf(config)) {
     try {
       return JSON.parse(readFileSync(file, 'utf8')) as DirectoryMember[];
     } catch {
-      // The copy was not written yet, or was lost with its disk.
+      // This copy is missing or unreadable, so try the next one.
     }
   }
   return [];
 }
 
 /**
- * Returns the files that store the member list. The second is beside the identity key and survives the loss of the data
- * directory, which matters because the first master's configuration lists no other master.
+ * Returns the files that store the member list. If `identityKeyFile` is set, a second one lies beside the key, where it
+ * can survive the loss of the data directory. That matters because the first master's configuration lists no other
+ * master.
  */
 function copiesOf({ dataDir, identityKeyFile, name }: MasterConfig): string[] {
   const beside = identityKeyFile === undefined ? [] : [join(dirname(identityKeyFile), `${name}.${fileName}`)];

@@ -1,8 +1,8 @@
 /**
  * A member's addresses, signed by the member and stored as JSON. The signature covers these values, joined by line
  * feeds: `trimast-member-1`, id, name, apiAddress, grpcAddress, raftAddress, etcdAddress, sequence.
- *
- * A record without a key was added by an administrator, and is replaced by the member's first announcement.
+ *  When a member is added or rejoins, its record is stored without a key or signature. The member's next announcement
+ *  replaces it.
  */
 import type { MemberRecord as WireRecord } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { type IdentityKey, verifySignature } from './identity-key.ts';
@@ -18,7 +18,7 @@ export interface MemberAddresses {
 }
 
 export interface MemberRecord extends MemberAddresses {
-  /** Base64. Empty in a record that an administrator added. */
+  /** The identity key in base64. Empty from the time that the member is added or rejoins until it announces itself. */
   readonly publicKey: string;
   readonly signature: string;
   readonly sequence: number;

@@ -66,7 +66,7 @@ export class MemberRegistry {
         signal.addEventListener('abort', () => watch.cancel(), { once: true });
         listener();
       } catch {
-        // The revision was compacted. The next watch starts from a later one.
+        // The watch could not start, for example because its revision was compacted. Try again after a pause.
         again();
       }
     };

@@ -14,7 +14,10 @@ export interface WrittenBackup {
   readonly trailer: Trailer;
 }
 
-/** @throws BackupError, or the error of the snapshot stream. No partial backup is left in the target. */
+/**
+ * Writes the snapshot to the target as a backup. A failure leaves no partial backup there.
+ * @throws BackupError, or the error of the snapshot stream
+ */
 export async function writeBackup(
   target: BackupTarget,
   { chunks, ...snapshot }: TakenSnapshot,

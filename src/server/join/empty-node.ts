@@ -1,6 +1,8 @@
 /**
  * Performs one step of removing a node: cordons it, evicts its pods, and deletes the Node once it is empty and its
- * volumes are detached. The caller repeats the step until it is done, and sets the time limit.
+ * volumes are detached. Without `force`, a pod that has no controller blocks the step. With `force`, pods are deleted
+ * instead of evicted, and by default the volumes are not awaited. The caller repeats the step until it is done, and
+ * sets the time limit.
  */
 import type { Node, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../api/generated/types/storage-v1.ts';

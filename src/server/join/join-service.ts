@@ -1,6 +1,6 @@
 /**
- * Serves joining and leaving under `/trimast/` on the API port, the only address that a new host needs. A joining host
- * has no certificate yet, only a token in the request body. A token's permissions are checked only here.
+ * Serves joining, leaving and the management of join tokens under `/trimast/` on the API port, so that a new host needs
+ * only that address. A joining host has no certificate yet, so it authenticates with a token in the request body.
  */
 
 import { X509Certificate } from 'node:crypto';
@@ -53,8 +53,8 @@ const maxMoreAddresses = 8;
 
 export interface JoinServiceOptions {
   /**
-   * The content of the configuration file, which is passed to a new master. That master gets the cluster settings
-   * through the replicated state. Without `signing` (the CA key), no host can join.
+   * The content of the configuration file, whose shared part is passed to a new master. Without `signing` (the CA key),
+   * no host can join through this master.
    */
   readonly config: MasterConfig;
   /** Returns the configuration with the cluster settings applied. Defaults to `config`. */
@@ -62,7 +62,10 @@ export interface JoinServiceOptions {
   readonly store: Store;
   readonly directory: Pick<MemberDirectory, 'list'>;
   readonly registry: Pick<MemberRegistry, 'save'>;
-  /** @throws Error with the reason if the cluster could not work without that member */
+  /**
+   * @throws Error with the reason if the member cannot be removed, for example because the cluster could not work
+   * without it
+   */
   readonly removeMember: (id: number) => Promise<void>;
   /** A client with this master's own identity. */
   readonly client: ApiClient;

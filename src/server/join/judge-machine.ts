@@ -16,8 +16,8 @@ export function nameProblem(name: unknown): string | undefined {
 }
 
 /**
- * Returns why the worker cannot join, or undefined if it can. It may replace a node that is not Ready. `source` is the
- * request's source address, and is absent for a trusted caller.
+ * Returns why the worker cannot join, or undefined if it can. It may replace a node that is not Ready, or join again as
+ * its own node. `source` is the request's source address, and is absent for a trusted caller.
  */
 export function workerProblem(
   machine: JoiningMachine & { readonly moreAddresses?: readonly string[] },
@@ -27,8 +27,8 @@ export function workerProblem(
   const { name, address, moreAddresses = [] } = machine;
   const wrong = nameProblem(name) ?? addressProblem(address);
   if (wrong !== undefined) return wrong;
-  // Also requires that the request comes from the node's address, because the address and machine ID in the request
-  // could be copied from the Node object.
+  // For an untrusted caller, also requires that the request comes from the node's address, because the address and
+  // machine ID in the request could be copied from the Node object.
   const isOwn = (node: Node) => isSame(node, machine) && (source === undefined || hasAddress(node, source));
   const living = nodes.filter((node) => isReady(node) && !isOwn(node));
   const namesake = living.find((node) => node.metadata?.name === name);

@@ -1,4 +1,4 @@
-/** The ports on which the cluster's hosts listen. */
+/** The standard ports of the cluster's hosts. */
 import type { MasterMember } from '../config.ts';
 
 /** Peers use the `lifeline` port to detect a master's exit at once. */

@@ -45,9 +45,9 @@ export function sharedConfiguration(config: MasterConfig): Pick<MasterAnswer, 'c
 }
 
 /**
- * Returns `config` plus the stored settings in `current` that a new master's host must be prepared for: the virtual IP
- * and a local backup directory. The master's user is granted a capability or a directory only if the configuration file
- * requires it.
+ * Returns `config` plus the stored settings in `current` that a new master's host must be prepared for: the virtual IP,
+ * and a local backup directory with its schedule. The master's user is granted a capability or a directory only if the
+ * configuration file requires it.
  */
 export function withHostNeeds(config: MasterConfig, current: MasterConfig): MasterConfig {
   const { virtualAddress } = current.network;

@@ -17,7 +17,10 @@ import {
 const prefix = '/registry/trimast/join-tokens/';
 /** The limit of stored tokens. Expired ones are deleted to make room. */
 const maxTokens = 100;
-/** An expired token is kept for up to this long, so that the error can say that it has expired. */
+/**
+ * How long an expired token is kept if there is room, so that the error can say that it has expired. Older ones are
+ * deleted when a token is created.
+ */
 const rememberedMs = 7 * 24 * 60 * 60_000;
 export const longestLifeMs = 365 * 24 * 60 * 60_000;
 

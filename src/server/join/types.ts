@@ -1,4 +1,4 @@
-/** The JSON messages for joining and leaving, served under `/trimast/` on the API port. */
+/** The JSON messages for joining, leaving and managing join tokens, served under `/trimast/` on the API port. */
 import type { TlsPolicy } from '../../lib/tls/server-policy.ts';
 import type { MasterMember } from '../config.ts';
 import type { JoinRole } from './join-token.ts';
@@ -70,10 +70,13 @@ export interface MasterRequest extends WithToken, JoiningMachine {}
 export interface MasterAnswer {
   /** The new master's registered entry. The master is added to Raft only when it requests to join. */
   readonly member: MasterMember;
-  /** The configuration that all masters share. Paths of `files` are relative. */
+  /** The configuration that all masters share, plus `members`. Its paths to the entries of `files` are relative. */
   readonly config: Readonly<Record<string, unknown>>;
   readonly files: readonly SharedFile[];
-  /** Files that the configuration names outside its directory. The operator must copy them. */
+  /**
+   * Files that the configuration names outside its directory and that are not sent in `files`. The operator must copy
+   * them.
+   */
   readonly elsewhere: readonly string[];
 }
 export interface SharedFile {
@@ -89,13 +92,18 @@ export interface SharedFile {
  */
 export interface LeaveRequest {
   readonly node: string;
-  /** Also deletes pods without a controller, and pods that a disruption budget protects. */
+  /**
+   * Deletes pods instead of evicting them, which ignores disruption budgets, and includes pods without a controller.
+   */
   readonly force: boolean;
-  /** Whether to keep the Node until stopped pods are cleaned up and volumes are detached. The default is `!force`. */
+  /**
+   * Whether to keep the Node until stopped pods are cleaned up and volumes are detached. The default is `!force`. A
+   * lost node is never waited for.
+   */
   readonly waitsForVolumes?: boolean | undefined;
 }
 export interface LeaveAnswer {
-  /** Whether the node is empty and has been deleted. */
+  /** Whether the Node object is gone: it was emptied and deleted, or did not exist. */
   readonly done: boolean;
   /**
    * The remaining pods, each as `namespace/name: reason`. If only volumes remain, this repeats `attachments`, because
@@ -106,7 +114,10 @@ export interface LeaveAnswer {
   readonly attachments?: readonly string[];
   /** Set if only the cleanup of stopped pods or the detach of volumes is left. */
   readonly isCleaningUp?: boolean;
-  /** The pods without a controller, as `namespace/name`. If there are any, nothing was evicted. */
+  /**
+   * The pods without a controller that block the request, as `namespace/name`. If there are any, nothing was evicted.
+   * Empty with `force`.
+   */
   readonly unmanaged: readonly string[];
 }
 

@@ -19,7 +19,10 @@ export interface AuditLogOptions extends WantedSourceOptions {
   readonly logger: Logger;
 }
 
-/** Runs until the signal aborts. */
+/**
+ * Starts shipping in the background. Records are sent only while a LogPipeline selects the audit log, and until the
+ * signal aborts.
+ */
 export function sendAuditLog(options: AuditLogOptions): void {
   const { master, file, dataDir, handOver, clock, logger, signal } = options;
   const folder = join(dataDir, 'log-events');

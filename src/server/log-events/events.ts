@@ -98,7 +98,7 @@ function timeOf({ series, lastTimestamp, eventTime, firstTimestamp, metadata }: 
   return Date.parse(time ?? '') || 0;
 }
 
-/** Returns the revision of the last sent Event, or undefined if none was sent yet. */
+/** Returns the revision that the Lease records as sent, or undefined if none is recorded. */
 async function sentUpTo(client: ApiClient): Promise<number | undefined> {
   try {
     const { metadata } = await client.get(leases, noteKey);

@@ -1,7 +1,7 @@
 /**
- * Sends a master's log records to the agent of a Ready node, which keeps them on disk until every pipeline has sent
- * them. Masters cannot reach in-cluster receivers, and must not fill their disks with records while a receiver is down.
- * The same node is used until it fails.
+ * Sends a master's log records to the agent of a Ready node, which buffers them on disk for the pipelines. Masters may
+ * be unable to reach in-cluster receivers, and must not fill their disks with records while a receiver is down. The
+ * same node is used until it fails or is no longer Ready.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';

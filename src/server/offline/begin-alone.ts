@@ -57,7 +57,10 @@ export function moveAside(dataDir: string, epoch: number): string | undefined {
   return aside;
 }
 
-/** Removes the other members, which must join again, and prevents this master from ever bootstrapping a new cluster. */
+/**
+ * Records the new epoch, removes the other members, which must join again, and sets `join` so that this master does not
+ * bootstrap a new cluster from an empty disk.
+ */
 function writeConfig(file: string, memberId: number, epoch: number): void {
   const { found: _, ...config } = JSON.parse(readFileSync(file, 'utf8')) as MasterConfig;
   const members = config.members.filter(({ id }) => id === memberId);

@@ -1,5 +1,5 @@
 /**
- * A state from another cluster has data keys that are wrapped with that cluster's key. This file rewraps them with the
+ * The data keys in a state from another cluster are wrapped with that cluster's key. This file rewraps them with the
  * key of the masters that will start from the state, so that they can decrypt its values.
  */
 import { readFileSync } from 'node:fs';
@@ -25,8 +25,9 @@ export class MissingKeyError extends Error {
 }
 
 /**
- * Rewraps the data keys for `masters`, the key files of the new masters. `candidates` are files that may hold the old
- * key; missing ones are skipped. Returns the file that held it, or undefined if the masters' own keys sufficed.
+ * Rewraps the data keys for `masters`, the key files of the new masters. The old key is searched for in `candidates`,
+ * then in the files that the state names; missing files are skipped. Returns the file that held it, or undefined if the
+ * masters' own keys sufficed or the state has no data keys.
  * @throws MissingKeyError that says what is missing
  */
 export function adoptDataKeys(

@@ -1,10 +1,10 @@
 /**
  * A cluster may be restored more than once, from the same backup or on hosts that know nothing of each other. Clients
- * and old disks must never confuse two of these incarnations, so epochs and revisions are derived from the clock: each
- * incarnation gets higher ones than all before it.
+ * and old disks must not confuse two of these incarnations, so epochs and revisions are derived from the clock. If the
+ * clocks are right, a later incarnation gets higher ones.
  */
 const originMs = Date.UTC(2025, 0, 1);
-/** Higher than any real write rate. Revisions have 48 bits, which is enough for 89 years. */
+/** Far above the expected write rate. Revisions have 48 bits, which is enough for 89 years. */
 const revisionsPerSecond = 100_000;
 /** A clock beyond this date is ignored, so that it cannot exhaust the epochs and revisions. */
 const latestMs = Date.UTC(2060, 0, 1);

@@ -23,7 +23,7 @@ const markerName = 'NEXT-EPOCH';
 interface Progress {
   readonly epoch: number;
   readonly phase: 'make' | 'clear' | 'place';
-  /** The directory for the old data. */
+  /** The name of the subdirectory for the old data. */
   readonly aside: string;
 }
 

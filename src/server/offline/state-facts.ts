@@ -5,7 +5,10 @@ import type { OfflineState } from './state-folder.ts';
 
 const serviceCidrs = { group: 'networking.k8s.io', resource: 'servicecidrs' };
 
-/** Returns the service ranges in the format of `network.serviceCidr`, or undefined if the cluster has never served. */
+/**
+ * Returns the ranges of the ServiceCIDR `kubernetes` in the format of `network.serviceCidr`, or undefined if the state
+ * does not contain them.
+ */
 export function serviceCidrOf({ machine }: Pick<OfflineState, 'machine'>): string | undefined {
   const item = machine.state.get(objectKey(serviceCidrs, undefined, 'kubernetes'));
   if (!item) return undefined;

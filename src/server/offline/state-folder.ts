@@ -11,8 +11,8 @@ import { membersPrefix } from '../cluster/member-registry.ts';
 export { downgradeLog, type FolderReport, inspectFolder } from '../../raft/offline.ts';
 
 /**
- * Added to the revision on recovery, so that it exceeds any revision that a lost master may have reached. It covers
- * more than a day at 10,000 writes per second.
+ * Added to the revision on recovery, to skip the revisions that a lost master may have reached. It covers more than a
+ * day at 10,000 writes per second.
  */
 export const revisionBump = 1_000_000_000;
 

@@ -28,7 +28,7 @@ import type { MasterContext, Part } from './part.ts';
 const dayMs = 86_400_000;
 const busyPauseMs = 1_000;
 const quietPauseMs = 30_000;
-/** The minimum number of checks during a certificate's lifetime. */
+/** Checks run at least this many times during a certificate's lifetime. */
 const looks = 40;
 
 export interface CertificateCare extends Part {

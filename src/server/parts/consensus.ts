@@ -1,4 +1,4 @@
-/** Starts the store and Raft, on which all other parts are built. */
+/** Starts the store and Raft, on which the rest of the master is built. */
 
 import { getHeapStatistics } from 'node:v8';
 import { identities } from '../../apiserver/types.ts';
@@ -21,7 +21,10 @@ import { SpaceLimit } from '../space/space-limit.ts';
 import { memoryLimits, storeQuota } from '../store-quota.ts';
 import type { MasterContext, Part } from './part.ts';
 
-/** The memory for stored values. Other values are read from disk, usually from the page cache. */
+/**
+ * The memory budget for stored values. Values beyond it are kept on disk if possible, and are then usually read from
+ * the page cache.
+ */
 const valueMemoryBytes = 8 * 2 ** 20;
 /** The disk space that is kept free for the Raft log when values are spilled to disk. */
 const keptFreeBytes = 2 ** 30;
@@ -45,9 +48,12 @@ export interface ConsensusOptions {
   readonly join: boolean;
   /** Identifies the data directory; see {@link RaftNodeOptions.disk}. */
   readonly disk: string;
-  /** The members with which this master bootstrapped the cluster. Defaults to all masters in its configuration. */
+  /**
+   * The members with which this master bootstrapped the cluster. If absent or empty, all masters in its configuration
+   * are used.
+   */
   readonly founders?: readonly RaftPeer[] | undefined;
-  /** Aborts the wait for catching up. */
+  /** Aborts a joining master's wait to catch up. */
   readonly signal: AbortSignal;
   /** Called at most once, when this master's data is corrupt and must no longer be used. */
   onBroken(reason: string): void;
@@ -65,7 +71,7 @@ export async function startConsensus(
   { config, self, logger }: MasterContext,
   options: ConsensusOptions,
 ): Promise<Consensus | undefined> {
-  // Cached, because every write checks the cluster's feature level, and that level never decreases.
+  // The highest feature level seen. It is cached because writes check it often, and the level never decreases.
   let reached = 0;
   const hasReached = (level: number) => {
     if (reached < level) reached = new ClusterLevel(store).current;
@@ -136,7 +142,8 @@ export async function startConsensus(
     lifelinePort: lifeline?.port,
     spaceWarning: () => space.warning(store.usage()),
     hasOtherVoters: () => raft.members().some(({ learner, id }) => !learner && id !== config.memberId),
-    // Downgrades the log layout until every master is upgraded, because the next start may run the earlier version.
+    // Downgrades the log layout on shutdown unless the cluster has reached the level of the new layout, because the
+    // next start may run an earlier version.
     stop: () => raft.stop({ downgradeLog: !hasReached(levels.logLayout2) }),
   };
 }
@@ -180,7 +187,10 @@ async function catchUp(
   return false;
 }
 
-/** Explains why Raft refused the data directory. Raft itself does not know about epochs. */
+/**
+ * If Raft refused the data directory because it belongs to another cluster or epoch, returns an error that explains
+ * this. Raft itself does not know about epochs.
+ */
 function explainForeignData(config: MasterConfig, cause: unknown): ConfigError | undefined {
   const found = findStorageError(cause)?.found;
   const problem = found && explainMismatch(config.dataDir, found.clusterId, config);

@@ -1,4 +1,7 @@
-/** Wraps the store so that higher parts read and write plaintext, while values are encrypted at rest. */
+/**
+ * Wraps the store so that higher parts read and write plaintext, while selected resources, such as Secrets, are
+ * encrypted at rest.
+ */
 import { Encryption } from '../../apiserver/encryption/index.ts';
 import { delay } from '../../client/backoff.ts';
 import { systemClock } from '../../lib/clock.ts';
@@ -26,7 +29,7 @@ export async function startEncryption(
   { level, directory }: Members,
 ): Promise<ReadableStore> {
   const { keyFile, configurationFile } = config.apiServer?.encryption ?? {};
-  // Cached, because every write checks the cluster's feature level, and that level never decreases.
+  // Cached once true, because writes check it often and the cluster's feature level never decreases.
   let isKnown = false;
   const mayWrite = () => {
     isKnown ||= level.current >= levels.encryptedValues;

@@ -1,4 +1,7 @@
-/** Serves the API port: REST, watches, streams to pods, and requests to aggregated API servers. */
+/**
+ * Serves the API port: the Kubernetes API with its watches, pod streams and aggregation, and Trimast's own routes, such
+ * as the dashboard, the image registry and joining.
+ */
 
 import { readFileSync } from 'node:fs';
 import { create } from '@bufbuild/protobuf';
@@ -72,7 +75,7 @@ export interface Https extends Part {
   readonly usage: MetricsSource;
   /** The status of scheduled backups, set while this master is the leader and takes them. */
   readonly backups: { status: BackupLoopStatus | undefined };
-  /** Returns all pods from this master's memory. Empty until the dispatcher has started. */
+  /** `pods` returns the pods in the dispatcher's cache, or none until the dispatcher has started. */
   readonly known: { pods: () => readonly Pod[] };
 }
 

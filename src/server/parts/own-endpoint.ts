@@ -1,4 +1,7 @@
-/** The pause between draining and stopping, in which load balancers and nodes stop sending clients to this master. */
+/**
+ * Moves clients away from a master that is shutting down: withdraws its endpoint from the Service `kubernetes`, and
+ * waits so that load balancers and nodes notice.
+ */
 import { isIPv6 } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
@@ -14,7 +17,10 @@ import type { Consensus } from './consensus.ts';
 import type { Members } from './members.ts';
 import type { MasterContext } from './part.ts';
 
-/** Load balancers see within this time that this master is no longer ready. */
+/**
+ * The minimum pause between draining and stopping, which gives load balancers time to see that this master is no longer
+ * ready.
+ */
 const drainNoticeMs = 500;
 const resolveTimeoutMs = 500;
 const ownWithdrawalTimeoutMs = 1_000;

@@ -18,7 +18,10 @@ export interface Part {
 
 /** The context that every part receives. */
 export interface MasterContext {
-  /** The configuration file only. Read anything that `trimast config` can change from `settings`. */
+  /**
+   * The configuration without the stored cluster settings. Read anything that `trimast config` can change from
+   * `settings`.
+   */
   readonly config: MasterConfig;
   readonly settings: LiveSettings;
   /** This master's entry in `config.members`. */

@@ -50,7 +50,7 @@ export class Activity {
     Atomics.add(this.#words, word.turn, 1);
   }
 
-  /** The API thread's heap usage, sampled shortly before this turn. */
+  /** The API thread's heap usage, sampled periodically when a loop begins work in a turn. */
   get heapUsedBytes(): number {
     return Atomics.load(this.#words, word.heapUsedMiB) * 2 ** 20;
   }
@@ -78,7 +78,7 @@ export class Activity {
     return Atomics.load(this.#words, word.version) === version ? text : undefined;
   }
 
-  /** How many verdicts the watchdog has finished reporting. */
+  /** How many fatal verdicts the watchdog has finished reporting. */
   get reports(): number {
     return Atomics.load(this.#words, word.reports);
   }

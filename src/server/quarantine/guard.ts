@@ -18,8 +18,8 @@ const workloads = new Map<string, readonly [apiVersion: string, resource: GroupV
 ]);
 
 /**
- * For loops that treat all pods of a template alike, the subject is the pod's workload, because each of its pods would
- * otherwise stop a master in turn.
+ * For loops that treat all pods of a template alike, the subject is the pod's workload if that is one of `workloads`,
+ * because each of its pods would otherwise stop a master in turn.
  */
 function subjectOf({ loop, resource: own, object }: Work): Subject {
   const { namespace = '', name = '', uid = '', generation = 0 } = object.metadata ?? {};

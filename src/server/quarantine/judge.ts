@@ -1,5 +1,5 @@
 /**
- * Decides from samples of the API thread whether one object is blocking it. Pure.
+ * Decides from samples of the API thread whether one object is blocking it. It performs no I/O.
  *
  * Only resources spent on one object within one event loop turn count, and only user CPU time and memory growth lead to
  * a verdict. A starved CPU, a slow disk and swapping add to neither. A paused VM may report its pause as CPU time, so
@@ -12,7 +12,10 @@ const maxCpuPerSampleMs = 2 * sampleMs;
  * An object is suspected after this many samples, well before Raft transfers leadership away from a stalled API thread.
  */
 const suspectSamples = 10;
-/** On a starved CPU a verdict takes minutes. The suspicion is renewed this often while the thread keeps computing. */
+/**
+ * A suspicion is renewed after this many samples while the thread keeps computing, because on a starved CPU a verdict
+ * can take minutes.
+ */
 const renewSamples = 100;
 const blockedCpuMs = 4_000;
 /**

@@ -1,6 +1,6 @@
 /**
  * Tracks the objects that loops must skip. Every master watches the records, so a new leader knows them before its
- * loops start. Every master also reviews them, and preconditions ensure that only one applies each change.
+ * guarded loops start. Every master also reviews them, and preconditions ensure that only one applies each change.
  */
 import { randomUUID } from 'node:crypto';
 import type { ConfigMap } from '../../api/generated/types/core-v1.ts';
@@ -27,11 +27,14 @@ import {
 import { failingMs, review } from './review.ts';
 
 const reviewMs = 1_000;
-/** The delay before a failed write of a record is retried. */
+/** The delay before a failed review of a record is retried. */
 const retryMs = 5_000;
 /** The interval at which the warning Event is repeated, because Events expire after an hour. */
 const remindMs = 30 * 60_000;
-/** The maximum number of records. Beyond it, objects whose reconciles keep throwing are only retried with backoff. */
+/**
+ * Once there are this many records, no `failing` record is added, so such objects are only retried with backoff.
+ * Records in other states are not limited.
+ */
 const maxRecords = 200;
 
 export interface QuarantineOptions {
@@ -77,7 +80,8 @@ export class Quarantine {
   }
 
   /**
-   * Resolves to true when the records are loaded, or to false if the signal aborts first. No loop may start earlier.
+   * Resolves to true when the records are loaded, or to false if the signal aborts first. Guarded loops must not start
+   * earlier.
    */
   get synced(): Promise<boolean> {
     return this.#informer.synced;

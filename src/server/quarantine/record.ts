@@ -27,7 +27,7 @@ export interface Subject extends GroupVersionResource {
  * - `suspected`: a master is stuck on the object, or died while it was stuck. Other masters skip the object briefly.
  * - `lapsed`: a suspicion that was neither withdrawn nor confirmed. The object is not skipped.
  * - `failing`: reconciling the object keeps throwing. It is skipped for a limited time.
- * - `fatal`: the object stopped a master. It is skipped until its spec changes.
+ * - `fatal`: the object blocked or crashed a master. It is skipped until its spec changes or the record is deleted.
  */
 const states = ['suspected', 'lapsed', 'failing', 'fatal'] as const;
 

@@ -1,4 +1,7 @@
-/** Finds objects whose reconciles keep hitting a bug. Refused writes and unreachable services never count. Pure. */
+/**
+ * Finds objects whose reconciles keep throwing errors that indicate a bug, such as a TypeError. Refused writes and
+ * unreachable services do not count.
+ */
 import { AssertionError } from '../../lib/assert.ts';
 import { evictOldest } from '../../lib/cache/evict-oldest.ts';
 
@@ -13,7 +16,9 @@ const maxErrorLength = 300;
 
 const bugs = [TypeError, RangeError, ReferenceError, SyntaxError, AssertionError];
 
-/** An error with a cause is not a bug, because `fetch` reports network failures as a TypeError with a cause. */
+/**
+ * An error with a cause is not counted as a bug, because `fetch` reports network failures as a TypeError with a cause.
+ */
 export function isBug(error: unknown): boolean {
   return bugs.some((type) => error instanceof type && error.cause === undefined);
 }

@@ -7,7 +7,10 @@ import { digest, type QuarantineRecord } from './record.ts';
 const suspectedMs = 30_000;
 const lapsedMs = 60 * 60_000;
 export const failingMs = 10 * 60_000;
-/** How long a record outlives its deleted workload, so that the garbage collector has time to delete the pods. */
+/**
+ * How long a record of the scheduler or the watch handlers outlives its deleted object, so that the garbage collector
+ * has time to delete a workload's pods.
+ */
 const podsLingerMs = 60_000;
 
 const collectorFinalizers = ['foregroundDeletion', 'orphan'];

@@ -72,7 +72,7 @@ async function convict(verdict: QuarantineRecord, turn: number): Promise<void> {
   disconnect?.();
 }
 
-/** An inspector session is the only way to run code in a busy thread. It stays within the process and opens no port. */
+/** Runs code in the busy API thread through an inspector session, which stays within the process and opens no port. */
 async function interrupt(verdict: QuarantineRecord, turn: number): Promise<() => void> {
   const { Session } = await import('node:inspector');
   const session = new Session();
@@ -82,7 +82,10 @@ async function interrupt(verdict: QuarantineRecord, turn: number): Promise<() =>
   return () => session.disconnect();
 }
 
-/** Writes the record to disk and publishes it to the peers. Never rejects, because either one is enough. */
+/**
+ * Writes the record to disk and publishes it through a peer, which makes the file unnecessary. A failure of either step
+ * is only logged.
+ */
 async function report(record: QuarantineRecord): Promise<void> {
   try {
     writeNote(notesDir, record);

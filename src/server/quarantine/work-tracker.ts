@@ -53,7 +53,10 @@ export class WorkTracker {
     }
   }
 
-  /** Returns the object whose pass started the code that threw. Call it from an uncaught error handler. */
+  /**
+   * Returns the object whose pass started the code that threw, or undefined if there is no such pass or it ended more
+   * than `aftermathMs` ago. Call it from an uncaught error handler.
+   */
   origin(): Subject | undefined {
     const pass = this.#passes.getStore();
     if (!pass || (pass.endedMs !== undefined && performance.now() - pass.endedMs > aftermathMs)) return undefined;

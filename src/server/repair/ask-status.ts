@@ -10,7 +10,9 @@ const rolesWithData: readonly (string | undefined)[] = ['leader', 'follower', 'c
 export type AskedMember = Pick<MasterMember, 'id' | 'apiAddress'>;
 export type HeardStatus = Partial<MasterStatus & BlankStatus>;
 
-/** Returns undefined if the master is down, starting or partitioned, or if another master has its address. */
+/**
+ * Returns undefined if the master's address is unknown, the request fails, or another master responds at that address.
+ */
 export async function askStatus(config: MasterConfig, member: AskedMember): Promise<HeardStatus | undefined> {
   if (!member.apiAddress) return undefined;
   const transport = connect(config, member);
@@ -25,7 +27,10 @@ export async function askStatus(config: MasterConfig, member: AskedMember): Prom
   }
 }
 
-/** Classifies the data that a master holds. A master of an earlier version reports too little, and counts as silent. */
+/**
+ * Classifies the data that a master holds. A master whose status says too little, such as one of an earlier version,
+ * counts as silent.
+ */
 export function holdingOf(status: HeardStatus | undefined): Holding {
   const { role, epoch, lastIndex, lastTerm, withoutData } = status ?? {};
   if (withoutData) return { type: 'blank', known: withoutData };
@@ -34,7 +39,10 @@ export function holdingOf(status: HeardStatus | undefined): Holding {
   return { type: 'data', epoch, end: { lastTerm, lastIndex } };
 }
 
-/** Returns the epochs that a master knows: its current one, and the one that it proposes. */
+/**
+ * Returns the epochs that a master reports: its current one, and the one that it proposes, if any. A silent master
+ * reports none.
+ */
 export function epochsOf(status: HeardStatus | undefined): KnownEpoch[] {
   const { memberId, epoch, proposedEpoch } = status ?? {};
   const holding = holdingOf(status);

@@ -16,7 +16,7 @@ export type Verdict =
   | { readonly type: 'equal' }
   /** The replicas in `ids` have a different hash than a majority of all voters. */
   | { readonly type: 'differ'; readonly ids: readonly number[]; readonly index: number; readonly revision: number }
-  /** The replicas differ, and no hash has a majority. */
+  /** The replicas differ, and no hash has a majority of all voters. */
   | { readonly type: 'undecided'; readonly ids: readonly number[]; readonly index: number; readonly revision: number };
 
 /**

@@ -66,7 +66,8 @@ export function endRebuild(dataDir: string): void {
 
 /**
  * The file `DISK`: a random mark that identifies this data directory, and the members with which it bootstrapped the
- * cluster. The mark is lost with the data, so a master that lost its data is never mistaken for one that still has it.
+ * cluster, if it did. The mark is lost with the data, so the cluster can tell a master that lost its data from one that
+ * still has it.
  */
 export interface Disk {
   readonly mark: string;
@@ -75,7 +76,7 @@ export interface Disk {
 
 const diskName = 'DISK';
 
-/** Reads `DISK`, and creates it with a new mark if it is missing. */
+/** Reads `DISK`, and writes it with a new mark if it is missing or not valid JSON. */
 export function readDisk(dataDir: string): Disk {
   const found = readJson<Disk>(dataDir, diskName);
   if (found) return found;
@@ -109,8 +110,8 @@ export function holdsNothing(dataDir: string): boolean {
 }
 
 /**
- * Moves the Raft data into a subdirectory and returns its path. With the same `since`, it completes an interrupted
- * move.
+ * Moves the directory's content, except `keptNames` and data that is already set aside, into a subdirectory and returns
+ * its path. With the same `since`, it completes an interrupted move.
  */
 export function discardContent(dataDir: string, since: Date, reason?: string): string {
   const time = since
@@ -122,8 +123,8 @@ export function discardContent(dataDir: string, since: Date, reason?: string): s
   if (reason !== undefined) writeJson(aside, reasonName, { reason });
   for (const name of readdirSync(dataDir))
     if (!keptNames.has(name) && !setAsideNames.test(name)) renameDurablySync(join(dataDir, name), join(aside, name));
-  // Keeps the oldest `maxAside + 1` copies: those of earlier rebuilds, and the last complete data. Later ones are left
-  // from failed rebuilds.
+  // Besides the new copy, keeps the oldest `maxAside + 1`: those of earlier rebuilds, and the last complete data. Later
+  // ones are left from failed rebuilds.
   const earlier = discarded(dataDir).filter((dir) => dir !== aside);
   for (const dir of earlier.slice(maxAside + 1)) rmSync(dir, { recursive: true });
   return aside;

@@ -1,6 +1,7 @@
 /**
- * A master without data polls the other configured masters until it knows whether a cluster exists. If none does, it
- * bootstraps one with them. Otherwise it has lost its disk.
+ * A master without data polls the other known masters until it learns whether a cluster exists. If none does, it
+ * bootstraps one with them. If one was already bootstrapped without its current disk, it assumes that it has lost its
+ * data.
  */
 import { readFileSync } from 'node:fs';
 import { HttpsTransport } from '../../client/https-transport.ts';
@@ -93,7 +94,7 @@ async function ask({ id }: MasterMember, transport: HttpsTransport, signal: Abor
     const body = await transport.send({ method: 'GET', path: '/debug/status', timeoutMs: askTimeoutMs, signal });
     status = JSON.parse(body.toString('utf8')) as typeof status;
   } catch {
-    // The master is down, starting or partitioned, so it may have data.
+    // The master may have data, because it may only be down, starting or partitioned.
     return { type: 'silent' };
   }
   // Counts as no response if a different master responds at that address.

@@ -1,8 +1,8 @@
 /**
  * Compares the replicas' states online. While there are writes, the leader appends a hash mark to the log every few
- * seconds: an entry at which each replica records its state hash. Every master collects these hashes, and stops serving
- * and is rebuilt if its own differs from a majority's. Each master also rehashes its own state periodically, to detect
- * memory corruption.
+ * seconds: an entry at which each replica records its state hash. Every master collects these hashes. A master whose
+ * own hash differs from a majority's stops serving and is rebuilt. Each master also rehashes its own state
+ * periodically, to detect memory corruption.
  */
 
 import type { LeaderContext } from '../../client/types.ts';
@@ -47,7 +47,8 @@ export interface HashWatchOptions {
   readonly signal: AbortSignal;
   readonly verifyIntervalMs?: number | undefined;
   /**
-   * Called after each poll of the other masters with the highest log index of their hash marks, or 0 if they have none.
+   * Called after each poll of the other masters with the highest log index among the hash marks received, or 0 if none
+   * were received.
    */
   readonly onOthers?: ((index: number) => void) | undefined;
   /** Called once if this replica's state differs from the majority's. */
@@ -57,7 +58,7 @@ export interface HashWatchOptions {
 }
 
 export interface HashWatch {
-  /** A description of each member's problem, by member ID. */
+  /** By member ID, a description of each hash mismatch that the last comparison found. */
   readonly problems: ReadonlyMap<number, string>;
 }
 

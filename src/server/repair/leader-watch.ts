@@ -8,7 +8,7 @@ import type { RaftNode } from '../../raft/types.ts';
 /** Far longer than a normal election. */
 export const leaderlessMs = 10_000;
 
-/** `blank` means that the master responds but has lost its data. */
+/** `blank` means that the master responds but does not report a voter's role, usually because it has lost its data. */
 export type Presence = 'answers' | 'silent' | 'blank';
 
 export interface LeaderWatch {

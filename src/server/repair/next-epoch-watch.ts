@@ -1,6 +1,6 @@
 /**
- * Automatic recovery, enabled by `recoverAfterMs`: a master without a leader detects that all others have lost their
- * data, and continues alone in a new epoch. `planNextEpoch` decides what is safe at each moment.
+ * Automatic recovery, enabled by `recoverAfterMs`: a master without a leader detects that too many others have lost
+ * their data for a quorum, and continues alone in a new epoch. `planNextEpoch` decides what is safe at each moment.
  */
 import type { Logger } from '../../lib/logger.ts';
 import { type EpochPlan, type Holding, planNextEpoch } from '../../raft/index.ts';
@@ -17,7 +17,10 @@ const rememberMs = 15_000;
 export interface NextEpochWatch {
   /** Returns the epoch that this master proposes, which other masters read from its status. */
   proposed(): number | undefined;
-  /** Describes the pending recovery, or returns undefined if there is none. */
+  /**
+   * Describes the pending recovery, or why another master should be recovered from instead. Otherwise returns
+   * undefined.
+   */
   problem(): string | undefined;
 }
 
@@ -42,9 +45,7 @@ export function watchForNextEpoch(options: NextEpochOptions): NextEpochWatch {
   const { epoch, afterMs, raft, nameOf, logger, signal, pauseMs = lookMs } = options;
   const { nowMs = () => performance.now() } = options;
   let proposed: number | undefined;
-  /**
-   * The time since which all other masters have responded and this master has been the best candidate to recover from.
-   */
+  /** The start of the `afterMs` wait: when `planNextEpoch` found this master to be the one to recover from. */
   let sinceMs: number | undefined;
   let problem: string | undefined;
   let timer: NodeJS.Timeout | undefined;

@@ -22,7 +22,7 @@ export interface ProgressWatch {
 export interface ProgressWatchOptions {
   readonly raft: Pick<RaftNode<unknown>, 'status'>;
   readonly logger: Logger;
-  /** The process should restart. Called once. */
+  /** Called once, if the replica stays stalled although it hears a leader. The process should then restart. */
   readonly onStuck: (reason: string) => void;
   readonly nowMs?: () => number;
 }

@@ -1,4 +1,4 @@
-/** A master without data requests readmission from the other masters, until one of them grants it. */
+/** A master that must be rebuilt requests readmission from the other masters, until one of them grants it. */
 import * as grpc from '@grpc/grpc-js';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { clientCredentials, GrpcClient } from '../../lib/grpc/service.ts';

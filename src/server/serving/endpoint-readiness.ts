@@ -1,4 +1,4 @@
-/** The leader's verdict on whether pods should be sent to another master. Pure. */
+/** The leader's verdict on whether a master should receive traffic from pods. Pure. */
 import type { Health } from '../../lb/health-check.ts';
 
 /** Raft counts a peer as inactive after one election timeout. A short pause must not withdraw its endpoint. */
@@ -18,9 +18,10 @@ export interface MasterObservation {
 export type EndpointVerdict = { readonly ready: true } | { readonly ready: false; readonly reason: string };
 
 /**
- * Returns undefined if the endpoint must stay as it is. In particular, a master that takes part in Raft is not
- * withdrawn for a late or failed check, because it may be busy, or a firewall may block only the leader. It is
- * restored if its checks stay late, but not if they fail, because a starting master does not listen yet.
+ * Returns undefined if the endpoint must stay as it is. A master that reports itself `unready` is withdrawn. One that
+ * takes part in Raft is not withdrawn for a `late` or `unreachable` result, because it may be busy, or a firewall may
+ * block only the leader. It is restored if its checks stay `late`, but not if they stay `unreachable`, because a
+ * starting master does not listen yet.
  */
 export function endpointReadiness({
   health,

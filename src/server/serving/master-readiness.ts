@@ -25,7 +25,7 @@ const blockedWarning =
   'a master takes part in Raft, but the leader cannot reach its API port; unless it is starting, check the firewall';
 
 export interface MasterReadiness {
-  /** Returns undefined if this leader has no verdict yet. */
+  /** Returns undefined if this leader has no verdict on that master yet. The leader itself is ready by default. */
   isReady(apiAddress: string): boolean | undefined;
   onChange(listener: () => void): void;
 }

@@ -1,6 +1,6 @@
 /**
- * Decides whether this master may serve watches. Watches, `/readyz`, agent sessions and the master's endpoint in the
- * Service `default/kubernetes` all follow this one state. It does no I/O of its own, so the simulator can run it.
+ * Decides whether this master may serve watches. Clients' watches, `/readyz`, agent sessions and the master's endpoint
+ * in the Service `default/kubernetes` all depend on this state. It does no I/O of its own, so the simulator can run it.
  *
  * A watch reads only the local replica, so a master that is cut off would keep it open and silent. The proof that the
  * replica is current is a linearizable read, which needs a leader, a quorum and an applied log.

@@ -1,4 +1,6 @@
-/** Keeps a stopping master's API port open until the nodes no longer send pods to it. */
+/**
+ * Withdraws a stopping master's endpoint, and waits a limited time for the nodes to stop routing pods to its API port.
+ */
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { resources } from '../../api/types.ts';
 import { delay } from '../../client/backoff.ts';
@@ -7,7 +9,7 @@ import type { Clock } from '../../lib/clock.ts';
 
 /** The longest wait for the withdrawal. A leader of an earlier version never withdraws an endpoint. */
 export const withdrawalTimeoutMs = 4_000;
-/** The time for the change to reach every node's rules. */
+/** The time allowed for the change to reach the nodes' rules. */
 export const propagationMs = 1_000;
 const pollMs = 25;
 
@@ -36,7 +38,10 @@ export async function withdrawEndpoint(client: ApiClient, address: string | unde
   await client.update(resources.endpointSlices, { ...slice, endpoints });
 }
 
-/** Returns false if the endpoint is still ready, so that some connections from pods will fail. */
+/**
+ * Waits until the endpoint is withdrawn and the nodes have had time to see that. Returns false if it is still ready, so
+ * that connections from pods may fail, and true at once if no endpoint is found.
+ */
 export async function awaitWithdrawal(options: WithdrawalOptions): Promise<boolean> {
   const { address, readSlice, hasOtherLeader, clock } = options;
   const never = new AbortController().signal;

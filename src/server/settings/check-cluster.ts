@@ -79,7 +79,10 @@ export function conflicts({ current, next, masters, nodes, serviceRanges = [] }:
   return problems;
 }
 
-/** Returns the effects of a valid change that take an address away from clients. */
+/**
+ * Describes the main ways in which a valid change takes an address away from clients: the virtual IP, node load
+ * balancers, and load balancer pools.
+ */
 export function disruptions({ current, next, services }: ClusterFacts): string[] {
   const [before, after] = [current.network, next.network];
   const found: string[] = [];

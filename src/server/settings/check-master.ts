@@ -1,5 +1,6 @@
 /**
- * Checks whether this master could run with proposed settings. Every master runs this check before a change is stored.
+ * Checks whether this master could run with proposed settings. Every reachable master runs this check before a change
+ * is stored.
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';

@@ -93,7 +93,10 @@ export function parseSetting(key: string, text: string): unknown {
   }
 }
 
-/** Formats a value as `config set` accepts it. File contents are only summarized. */
+/**
+ * Formats a value for display, as `config set` accepts it. The exceptions are S3 credentials and CAs, which are only
+ * summarized.
+ */
 export function formatSetting(key: string, value: unknown): string {
   if (key === credentialsKey) return `(in the Secret ${secretNamespace}/${value})`;
   if (key === authoritiesKey) return `(${parseCertificates(String(value)).length} certificates)`;

@@ -13,7 +13,10 @@ import { credentialsField, decodeRecord, settingsKey } from './record.ts';
 import type { SettingsRecord } from './types.ts';
 
 const rewatchMs = 500;
-/** Failed settings are retried at this interval, because a full disk or a missing key may get fixed. */
+/**
+ * While there are problems, the settings are loaded again at this interval, because a full disk or a missing key may
+ * get fixed.
+ */
 const retryMs = 10_000;
 
 export class LiveSettings {
@@ -45,7 +48,7 @@ export class LiveSettings {
     return this.#revision ?? 0;
   }
 
-  /** The reasons why this master cannot apply stored settings. */
+  /** The problems with applying the stored settings on this master, or with writing its local copy of them. */
   get problems(): readonly string[] {
     return this.#problems;
   }
@@ -79,7 +82,10 @@ export class LiveSettings {
     signal.addEventListener('abort', stop, { once: true });
   }
 
-  /** Resolves once every acknowledged change is in effect here. @throws StoreError without a quorum */
+  /**
+   * Resolves once `current` includes every acknowledged change.
+   * @throws StoreError without a quorum
+   */
   async sync(): Promise<void> {
     await this.#store?.linearizable();
     this.#load();

@@ -12,7 +12,8 @@ import { overlay, settingsFiles } from './overlay.ts';
 import type { SettingValues } from './types.ts';
 
 /**
- * Without `credentials`, an existing credentials file is kept.
+ * If `values` names a Secret but `credentials` is undefined, as after a failed read, an existing credentials file is
+ * kept.
  * @throws Error if a file cannot be written
  */
 export function writeLocalCopy(base: MasterConfig, values: SettingValues, credentials: string | undefined): void {
@@ -31,7 +32,8 @@ export function writeLocalCopy(base: MasterConfig, values: SettingValues, creden
 }
 
 /**
- * Returns the configuration that this master last ran with.
+ * Returns `base` with the local copy of the stored settings applied. A missing copy, or one from another cluster, is
+ * ignored.
  * @throws ConfigError if the copy is damaged
  */
 export function withLocalCopy(base: MasterConfig): MasterConfig {

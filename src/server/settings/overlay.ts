@@ -62,7 +62,7 @@ export function overlay(base: MasterConfig, values: SettingValues): Overlaid {
   return { config: merged as unknown as MasterConfig, problems };
 }
 
-/** Returns the configuration's value for each setting key, as text. */
+/** Returns the configuration's value as text for each setting key that it sets. */
 export function describeConfig(config: MasterConfig): Record<string, string> {
   const { credentialsFile, caFile } = config.backup?.s3 ?? {};
   const files: Json = { [credentialsKey]: credentialsFile, [authoritiesKey]: caFile };
@@ -75,7 +75,7 @@ export function describeConfig(config: MasterConfig): Record<string, string> {
   );
 }
 
-/** Returns the names that every master's certificate has in addition to its own addresses. */
+/** Returns the configured names that all masters' certificates share: `apiNames` and the virtual IP. */
 export function sharedNames({ apiNames = [], network: { virtualAddress } }: MasterConfig): string[] {
   return [...apiNames, ...(virtualAddress === undefined ? [] : [virtualAddress])];
 }

@@ -138,7 +138,10 @@ export class SettingsService {
     if (!force) refuse(disruptions(facts), 'Add --force to make the change anyway');
   }
 
-  /** Has every master check the change. Returns the names of the masters that did not respond. */
+  /**
+   * Has every master check the change, and returns the names of those that could not be reached.
+   * @throws ApiError if a master reports a problem, or not all are known to support cluster settings
+   */
   async #checkMasters({ record: { values }, changed, credentials }: PlannedChange): Promise<string[]> {
     const request: CheckRequest = { values, changed, credentials };
     const answers = await this.#askAll(() => this.check(request), checkPath, request);

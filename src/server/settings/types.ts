@@ -25,10 +25,10 @@ export interface ChangeRequest {
 }
 
 export interface ChangeAnswer {
-  /** The revision of the record after the change. */
+  /** The revision of the record after the change, or its current revision if nothing was stored. */
   readonly revision: number;
   readonly changed: readonly string[];
-  /** Masters that did not answer, and so did not check the change. */
+  /** Masters whose check request failed or timed out. */
   readonly unchecked: readonly string[];
 }
 

@@ -7,9 +7,12 @@ import { decodeWithoutManagedFields } from '../../api/storage-codec.ts';
 import type { Transaction } from '../../store/types.ts';
 import { isInternalKind, kindOfKey, objectsPrefix } from './object-cost.ts';
 
-/** Up to this multiple of a limit, any small update is admitted. */
+/** Below this multiple of a limit, any small update of an API object is admitted. */
 export const reserveLoad = 1.25;
-/** The most that one update may add, enough for a namespace's conditions. */
+/**
+ * The most that an ordinary update may add, enough for a namespace's conditions. Status updates of `essentialKinds` may
+ * add more.
+ */
 const maxGrowthBytes = 4 << 10;
 /**
  * An upper bound on the bytes that marking an object for deletion adds: the timestamp, a finalizer and their managed
@@ -17,8 +20,8 @@ const maxGrowthBytes = 4 << 10;
  */
 const deletionMarkBytes = 512;
 /**
- * The largest value that may be rewritten once `reserveLoad` is reached. The history of larger values would fill
- * memory.
+ * Once `reserveLoad` is reached, any value up to this size may still be rewritten if it does not grow. Larger ones need
+ * a reason such as deletion, because their history would fill memory.
  */
 const maxRewrittenBytes = 16 << 10;
 /** Running, deleting and evicting pods depends on status updates of these kinds. */
@@ -32,8 +35,8 @@ const essentialKinds: ReadonlySet<string> = new Set([
 const openingBrace = 0x7b;
 
 /**
- * `load` is the highest ratio of usage to limit, at least 1. `stored` returns a key's current value. With
- * `hasRoomForPods`, new pods that have a controller are admitted while `load` is below `reserveLoad`.
+ * `load` is the highest ratio of usage to limit. `stored` returns a key's current value. With `hasRoomForPods`, new
+ * pods that have a controller are admitted while `load` is below `reserveLoad`.
  */
 export function isAdmittedWhenFull(
   transaction: Transaction,

@@ -8,8 +8,8 @@ export const spaceRemedy =
   'Delete objects of the largest kinds, or give the masters more memory, which raises the default storeQuotaBytes';
 
 /**
- * Lists the largest kinds under their `kubectl` names. History and the keys of etcd clients are included if they rank
- * among them.
+ * Lists the largest kinds under their `kubectl` names. History and other keys, such as those of etcd clients, are
+ * included if they rank among them.
  */
 export function largestKinds(kinds: ReadonlyMap<string, KindUsage>, usage: StoreUsage): string {
   const objects = [...kinds].map(([kind, { count, bytes }]) => ({ name: `${count} ${resourceName(kind)}`, bytes }));

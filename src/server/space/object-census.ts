@@ -1,4 +1,7 @@
-/** The total cost of all API objects in this replica, kept current by a watch. No value is read. */
+/**
+ * Tracks the estimated memory cost of all API objects in this replica, and their count and size by kind. A watch keeps
+ * it current. No value is decoded.
+ */
 import { type KeyValue, prefixEnd, type Store } from '../../store/types.ts';
 import { type Cost, kindOfKey, objectCost, objectsPrefix } from './object-cost.ts';
 
@@ -35,7 +38,7 @@ export class ObjectCensus implements Cost {
             if (type === 'put') this.#count(current, 1);
           }
         },
-        // Counts again from scratch when the watch closes, which happens when a snapshot replaces the state.
+        // Counts again from scratch when the watch closes, for example because a snapshot replaces the state.
         onClose: () => queueMicrotask(() => this.follow(store)),
       },
     );

@@ -5,7 +5,7 @@
 
 export const objectsPrefix = '/registry/';
 
-/** The store keeps values up to this size in its spill file, and larger ones in memory. */
+/** The store can keep values up to this size in its spill file. Larger ones stay in memory. */
 const maxSpilledBytes = 16 << 10;
 /** The store's bookkeeping for one key and its version. */
 const storeBytes = 500;
@@ -26,9 +26,9 @@ const metadataOnly: ReadonlySet<string> = new Set(['core/configmaps', 'core/secr
 const builtInGroup = /^[^.]*$|(^|\.)(k8s|trimast)\.io$/;
 
 export interface Cost {
-  /** Live data in the JavaScript heap. */
+  /** The estimated live data in the JavaScript heap. */
   readonly heapBytes: number;
-  /** The size of the value if it is in the spill file instead of memory, otherwise 0. */
+  /** The bytes of values that are small enough for the spill file, and so are assumed not to be in memory. */
   readonly spilledBytes: number;
 }
 

@@ -1,4 +1,7 @@
-/** Refuses writes that add data once the store is at its quota, or the objects would not fit into a leader's memory. */
+/**
+ * Refuses most writes that add data once the store is at its quota, or the objects would not fit into a leader's
+ * memory. admit-write.ts defines the exceptions.
+ */
 import type { Quota } from '../../store/quota.ts';
 import type { Store, StoreUsage, Transaction } from '../../store/types.ts';
 import { isAdmittedWhenFull } from './admit-write.ts';
@@ -59,7 +62,10 @@ export class SpaceLimit {
     return `${this.#describe(usage)}. ${spaceRemedy}`;
   };
 
-  /** Returns the warning for `status` and `doctor`, or undefined below {@link warningLoad}. */
+  /**
+   * Returns the warning for `status` and `doctor`, or undefined if the load is below {@link warningLoad} and the store
+   * has no alarm.
+   */
   warning(usage: StoreUsage): string | undefined {
     const load = Math.max(this.memoryLoad(usage), usage.bytes / usage.quotaBytes);
     if (load < warningLoad && !usage.alarm) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Runs only the API server in this process, for tests with stock kubectl: no Raft, scheduler or nodes. It serves the
- * same API as a master.
+ * Runs the API server and the CRD controller in this process, for tests with stock kubectl. There is no Raft, scheduler
+ * or node.
  */
 import { join } from 'node:path';
 import { startHttpHarness } from '../../apiserver/testing/http-harness.ts';

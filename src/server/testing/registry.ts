@@ -1,4 +1,7 @@
-/** Runs the API server with its image registry and blob-storing nodes in this process, without Raft or containers. */
+/**
+ * Runs the API server with its image registry, and the blob servers of simulated nodes, in this process without Raft or
+ * containers.
+ */
 import { createPrivateKey } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

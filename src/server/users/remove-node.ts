@@ -11,7 +11,8 @@ import type { ApiClient } from '../../client/types.ts';
 const maxNameLength = 253;
 
 /**
- * With `force`, also removes a node that is Ready or whose Node object is gone.
+ * Revokes the node's certificate and deletes its Node object. Without `force`, it refuses a node that is Ready or whose
+ * Node object is gone.
  * @throws ApiError
  */
 export async function removeNode(
@@ -31,7 +32,7 @@ export async function removeNode(
       `node "${name}" is Ready: run "trimast leave" on it, or add --force to revoke its access at once and leave its pods running`,
     );
   await revocations.revoke(identities.nodeUserPrefix + name);
-  // Waits for the agent's session to close, because the agent would otherwise register the Node again.
+  // Allows time for the agent's session to close, because the agent would otherwise register the Node again.
   await sleep(2 * closeAfterMs);
   await client.delete(resources.nodes, { name }).catch(unlessNotFound);
 }

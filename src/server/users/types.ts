@@ -1,7 +1,10 @@
 /** The JSON requests and responses of `/trimast/users` and `/trimast/nodes` on the API port, for administrators. */
 
 export const usersPath = '/trimast/users';
-/** DELETE /trimast/nodes/NAME?force=true: revokes the node and deletes its Node object. */
+/**
+ * `DELETE /trimast/nodes/NAME` revokes the node and deletes its Node object. `?force=true` is needed if the node is
+ * Ready or its object is gone.
+ */
 export const nodesPath = '/trimast/nodes';
 
 export interface UserGrant {
@@ -30,7 +33,10 @@ export interface UserAnswer {
   readonly expiresMs: number;
 }
 
-/** `GET /trimast/users` returns these as `{users}`. `DELETE /trimast/users/NAME?force=true` revokes a user. */
+/**
+ * `GET /trimast/users` returns these as `{users}`. `DELETE /trimast/users/NAME` revokes a user, and needs `?force=true`
+ * for a name that was never added.
+ */
 export interface UserDescription extends Partial<UserGrant> {
   readonly name: string;
   readonly status: 'Active' | 'Expired' | 'Revoked' | 'CAReplaced';

@@ -33,7 +33,7 @@ interface UserRecord extends UserGrant {
 export interface UsersOptions {
   readonly store: Pick<Store, 'get' | 'range' | 'transact' | 'linearizable'>;
   readonly revocations: Revocations;
-  /** Bindings are written as the requesting administrator. */
+  /** Returns a client that acts as the requesting administrator, to write bindings and delete Nodes. */
   readonly clientFor: (user: UserInfo) => ApiClient;
   readonly caFile: string;
   /** Undefined if this master cannot sign. */
@@ -109,7 +109,9 @@ export class Users {
     logger.info({ user: name, by: caller.name }, 'a user was revoked');
   }
 
-  /** Lists the users, including names that were revoked without having been added. */
+  /**
+   * Lists the users, including names that were revoked without having been added, except those of nodes and masters.
+   */
   async list(): Promise<UserDescription[]> {
     const { store, revocations } = this.#options;
     await store.linearizable();

@@ -41,8 +41,8 @@ export interface CopySteps {
 }
 
 /**
- * Wraps the copy, for example in hooks, and must call `take` once. The wrapper is called again for each fallback
- * method, and the copy reflects a moment during the last `take`.
+ * Wraps the final step of a copy, for example in hooks, and must call `take` once. If that step fails and a fallback
+ * method is used, the wrapper is called again. The copy reflects a moment during the last `take`.
  */
 export type Around = (take: () => Promise<void>) => Promise<void>;
 
@@ -111,8 +111,9 @@ async function copyTracked(
 }
 
 /**
- * Repeatedly flushes the volume and copies the tracked changes, until one pass is short enough. The freeze that follows
- * then handles only the writes of that short time.
+ * Repeatedly flushes the volume and, with a `tracker`, copies the tracked changes, until one pass is short enough. The
+ * freeze that follows then handles only the writes of that short time.
+ * @throws PauseError if no pass is short enough
  */
 async function catchUp(steps: CopySteps, maxPauseMs: number, passes: number, tracker?: WriteTracker): Promise<void> {
   for (let pass = 1; ; pass++) {

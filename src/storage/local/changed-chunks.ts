@@ -1,4 +1,7 @@
-/** Records which parts of an image were written, according to the kernel's `block_rq_complete` events. Pure. */
+/**
+ * Records which parts of an image were written, according to the kernel's `block_rq_complete` events. It performs no
+ * I/O.
+ */
 
 export interface ByteRange {
   readonly offset: number;

@@ -1,4 +1,4 @@
-/** Implements the {@link CopySteps} of an image copy on real files. */
+/** Implements the {@link CopySteps} of an image copy on real files, and helpers for copying an unmounted image. */
 import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';

@@ -10,7 +10,7 @@ export class Disk {
   readonly folder: string;
   readonly volumes: Shelf<VolumeRecord>;
   readonly snapshots: Shelf<SnapshotRecord>;
-  /** The space reserved for volumes and snapshots that are being created. */
+  /** The space reserved for operations in progress, such as creating a volume or a snapshot. */
   readonly reservations = new Set<Held>();
   readonly #systemFolders: readonly string[];
 
@@ -22,13 +22,16 @@ export class Disk {
     this.#systemFolders = systemFolders;
   }
 
-  /** Loads the disk's volumes and snapshots. Resolves to the directories that cannot be read. */
+  /**
+   * Loads the disk's volumes and snapshots. Resolves to the directories that were skipped because they have no usable
+   * record or no image.
+   */
   async load(): Promise<string[]> {
     await mkdir(this.folder, { recursive: true, mode: 0o700 });
     return [...(await this.volumes.load(rebuildRecord)), ...(await this.snapshots.load())];
   }
 
-  /** The size in bytes of the largest volume that can be created here. */
+  /** Returns the bytes that can still be promised to volumes on this disk. */
   async room(): Promise<number> {
     // Copies the reservations before reading the free space, because an image may be allocated in between.
     const reservations = [...this.reservations];

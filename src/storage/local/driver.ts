@@ -94,8 +94,8 @@ export async function startLocalStorage(options: LocalStorageOptions): Promise<L
 }
 
 /**
- * Listens on a socket in a directory that only root can enter, replacing a socket that a killed driver left. Resolves
- * to a function that stops the server.
+ * Listens on a Unix socket, replacing one that a killed driver left. A missing directory is created with access for its
+ * owner only. Resolves to a function that stops the server.
  */
 async function listen(server: grpc.Server, socket: string): Promise<() => void> {
   mkdirSync(dirname(socket), { recursive: true, mode: 0o700 });

@@ -49,8 +49,8 @@ async function readSuperblock(image: string, field: number): Promise<number> {
 }
 
 /**
- * Mounts an image. After an unclean shutdown the kernel recovers it; if the mount fails, e2fsck runs and the mount is
- * retried.
+ * Mounts an image. After an unclean shutdown the kernel recovers it. If the mount fails and the image has no loop
+ * device, e2fsck tries to repair it and the mount is retried.
  */
 export async function mountImage(image: string, target: string, options: readonly string[]): Promise<void> {
   // Disables discards and lazy inode table zeroing, which a loop device would turn into holes in the image.

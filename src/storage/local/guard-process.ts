@@ -13,7 +13,10 @@ export interface Guard {
   printed(line: string): Promise<boolean>;
   /** Resolves when the script and its children have exited. */
   readonly ended: Promise<void>;
-  /** Releases the guard, waits for it to exit, and resolves to the lines that it printed. */
+  /**
+   * Releases the guard, waits for it to exit, and resolves to the lines in the last `maxOutputLength` characters of its
+   * output.
+   */
   release(): Promise<string[]>;
 }
 

@@ -1,4 +1,7 @@
-/** Detects problems of a staged volume. The kernel counts errors per ext4 file system, in `/sys/fs/ext4/DEVICE`. */
+/**
+ * Detects problems of a volume: file system errors and warnings, which the kernel counts in `/sys/fs/ext4/DEVICE`, and
+ * disk space that cannot be reserved.
+ */
 import { readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { VolumeHealthErrorType as Health } from '../../gen/csi/v1/csi_pb.ts';
@@ -39,7 +42,7 @@ export async function problemsOf({ disk, record }: Found<VolumeRecord>): Promise
   return problems;
 }
 
-/** Returns 0 on kernels that lack the counter. */
+/** Returns 0 if the counter cannot be read, for example on a kernel that lacks it. */
 async function counter(device: string, name: string): Promise<number> {
   return Number(await readFile(join('/sys/fs/ext4', device, name), 'utf8').catch(() => 0));
 }

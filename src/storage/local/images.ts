@@ -1,6 +1,7 @@
 /**
- * Image files. A volume's image is allocated in full: the file system inside acknowledges writes before they reach the
- * image, so a hole that cannot be filled corrupts data silently. Images of snapshots are sparse.
+ * Creates, grows, allocates and copies image files. A volume's image is allocated in full where possible: the file
+ * system inside acknowledges writes before they reach the image, so a hole that cannot be filled corrupts data
+ * silently. Images of snapshots are sparse.
  */
 import { open, stat, truncate } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -48,7 +49,7 @@ export async function writtenBytes(path: string): Promise<number> {
   return Math.max(0, (await allocatedBytes(path)) - unwritten);
 }
 
-/** Returns the space that the file takes on disk, or 0 if it does not exist. */
+/** Returns the space that the file takes on disk, or 0 if it is missing or inaccessible. */
 export async function allocatedBytes(path: string): Promise<number> {
   const found = await stat(path).catch(() => undefined);
   return (found?.blocks ?? 0) * sectorBytes;
@@ -56,7 +57,8 @@ export async function allocatedBytes(path: string): Promise<number> {
 
 /**
  * Determines the default pause limit for CSI snapshots and clones: a base time, plus time in proportion to the image's
- * size. A user is waiting for the result, so the limit allows a whole copy under the freeze even on a slow disk.
+ * allocated size. A user is waiting for the result, so the limit is meant to allow a whole copy under the freeze even
+ * on a slow disk.
  */
 const patientPause = { baseMs: 60_000, bytesPerMs: 5_000 };
 

@@ -1,4 +1,4 @@
-/** Finds the loop devices of an image, and their mounts. */
+/** Finds, attaches, resizes and detaches the loop devices of an image, and finds their mounts. */
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, dirname, join, sep } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -24,9 +24,9 @@ const blockDevices = '/sys/block';
 const detachWait = { tries: 20, pauseMs: 100 };
 
 /**
- * Returns the image's loop devices. There are several only if another program attached them. It reads sysfs and runs no
- * program, because every step of a pod's start calls it. The kernel may see the disk under another path, so an image is
- * matched by its directory name, which is the volume ID.
+ * Returns the image's loop devices, usually at most one. It reads sysfs and runs no program, because a pod's start
+ * calls it several times. The kernel may see the disk under another path, so an image is matched by its file name and
+ * its directory's name, which is the volume ID.
  */
 export async function loopDevicesOf(image: string): Promise<LoopDevice[]> {
   const names = (await readdir(blockDevices)).filter((name) => name.startsWith('loop'));

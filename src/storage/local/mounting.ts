@@ -95,7 +95,10 @@ export class Mounting {
     });
   }
 
-  /** @throws GrpcError FAILED_PRECONDITION when the volume is not staged, or is exclusive and already published */
+  /**
+   * @throws GrpcError FAILED_PRECONDITION if the volume is not staged, is sealed for a move, or is exclusive and
+   * published at another path
+   */
   publish({ id, isReadOnly, isAlone, ...paths }: PublishRequest): Promise<void> {
     return this.#turns.run(paths.target, async () => {
       const [staging, target] = [await realPlace(paths.staging), await newPlace(paths.target)];

@@ -1,6 +1,6 @@
 /**
- * All disks of the node. A volume is placed on the disk with the most uncommitted space. A clone or restored snapshot
- * prefers the disk of its source.
+ * All disks of the node. A volume is placed on the configured disk with the most uncommitted space. A clone or restored
+ * snapshot prefers the disk of its source.
  */
 import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
@@ -35,7 +35,7 @@ export interface Found<R> {
 export class Pool {
   readonly #options: PoolOptions;
   readonly #disks: Disk[] = [];
-  /** The disks that are not open yet. A disk that is mounted late must not be mistaken for an empty one. */
+  /** The configured disks that are not open yet. A disk that is mounted late must not be mistaken for an empty one. */
   #missing: readonly string[];
   #isComplete = false;
   readonly #deciding = new Semaphore(1);
@@ -45,7 +45,10 @@ export class Pool {
     this.#missing = options.disks;
   }
 
-  /** Opens the available disks, including those that have appeared since the last call. Never rejects. */
+  /**
+   * Opens the available disks, and retries configured ones that were missing at the last call. A disk that cannot be
+   * opened is only logged.
+   */
   async open(): Promise<void> {
     if (this.#isComplete) return;
     await this.#deciding.run(async () => {
@@ -71,7 +74,8 @@ export class Pool {
   }
 
   /**
-   * Fails if a disk is missing, since a volume that was not found may be on it. @throws GrpcError FAILED_PRECONDITION
+   * Fails if a configured disk that was used before is missing, since a volume that was not found may be on it.
+   * @throws GrpcError FAILED_PRECONDITION
    */
   requireAllDisks(): void {
     const used = readUsedDisks(this.#options.stateFolder);
@@ -86,8 +90,8 @@ export class Pool {
   }
 
   /**
-   * Allocates the holes in a volume's image. Holes are left by fstrim, by resizing, and by earlier versions that used
-   * sparse images. Never rejects: if the disk lacks the space, it logs a warning and the volume stays usable.
+   * Allocates the holes in a volume's image, which fstrim, resizing or an earlier version may have left. Never rejects:
+   * if the allocation fails or the disk lacks the space, it logs a warning and the volume stays usable.
    */
   async reallocate({ disk, record }: Found<VolumeRecord>): Promise<void> {
     const image = disk.volumes.imageOf(record.id);

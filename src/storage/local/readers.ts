@@ -31,7 +31,10 @@ export class Readers {
     }
   }
 
-  /** Aborts the snapshots of the volume that are in progress. Call this before waiting for the volume's lock. */
+  /**
+   * Aborts the volume's snapshots that are in progress through {@link copying}. Call this before waiting for the
+   * volume's lock.
+   */
   cancelCopies(id: string): void {
     for (const [abort, copied] of this.#copies)
       if (copied === id) abort.abort(new Error('the volume was unmounted during the snapshot'));
@@ -39,7 +42,7 @@ export class Readers {
 
   /**
    * Registers and starts a reader. The caller must hold the volume's lock. `read` continues after the lock is released,
-   * and must not need it. Rejects if the reader is aborted, or if the volume already has one.
+   * and must not need it. Rejects if `read` fails or is aborted, or if the volume already has a reader.
    */
   start<T>(id: string, isExclusive: boolean, read: (signal: AbortSignal) => Promise<T>): Promise<T> {
     if (this.#readers.has(id)) return Promise.reject(new Error('another backup is reading the volume'));

@@ -7,8 +7,8 @@ const volumeId = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 const ext4Magic = { offset: 1080, value: 0xef53 };
 
 /**
- * Derives a record from the image, or returns undefined if it is not a volume's image. It writes nothing, because the
- * stored record may become readable again.
+ * Derives a record from the image, or returns undefined if `id` is not a volume ID or the image cannot be read. It
+ * writes nothing, because the stored record may become readable again.
  */
 export async function rebuildRecord(id: string, image: string): Promise<VolumeRecord | undefined> {
   const file = volumeId.test(id) ? await open(image, 'r').catch(() => undefined) : undefined;

@@ -9,8 +9,8 @@ export interface VolumeRecord {
   /** Whether pods get the raw device. Otherwise the volume has a file system. */
   readonly isBlock: boolean;
   /**
-   * The file system's current size, which grows to the capacity on mount. 0 if there is no file system, or if the
-   * record was rebuilt from the image.
+   * The file system's recorded size, which is below the capacity until it has been grown. 0 for a block volume, or if a
+   * rebuilt record does not know the size yet.
    */
   readonly fileSystemBytes: number;
   /**
@@ -21,7 +21,10 @@ export interface VolumeRecord {
   readonly source?: ContentSource;
   /** The claim that last used the volume, so that it can be recognized once its PersistentVolume is gone. */
   readonly claim?: ClaimName;
-  /** The record was lost and is derived from the image. `isBlock` is a guess until the volume is staged. */
+  /**
+   * The stored record was missing or unreadable, so this one is derived from the image. `isBlock` is a guess until the
+   * volume is staged.
+   */
   readonly isRebuilt?: boolean;
 }
 

@@ -1,4 +1,7 @@
-/** Cleans up a disk after the driver has exited: thaws volumes, and removes unfinished volumes and snapshots. */
+/**
+ * Cleans up what an earlier run of the driver left on a disk: ends its copier processes, thaws the volumes that were
+ * being copied, frees their write traces, and removes unfinished volumes and snapshots.
+ */
 import { readMounts } from '../../lib/fs/mountinfo.ts';
 import { run } from './commands.ts';
 import type { Disk } from './disk.ts';

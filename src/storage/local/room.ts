@@ -19,8 +19,8 @@ export interface DiskState {
 }
 
 /**
- * The share of a shared disk that stays free. It avoids pod evictions, whose thresholds are 10% for `nodefs.available`
- * and 15% for `imagefs.available`.
+ * The share of a shared disk that is never committed to volumes or snapshots. It helps to avoid pod evictions, whose
+ * default thresholds are 10% for `nodefs.available` and 15% for `imagefs.available`.
  */
 const keptOfShared = 0.15;
 /** The share of a dedicated disk that stays free for the file system's own needs. */

@@ -25,8 +25,8 @@ export class Shelf<R extends AnyRecord> {
   }
 
   /**
-   * Loads all records. `rebuild` replaces a record that cannot be read. Resolves to the directories without a record or
-   * an image, which are left alone.
+   * Loads all records. `rebuild` supplies a record if the stored one is unreadable or has the wrong ID. Resolves to the
+   * directories without a record or an image, which are left alone.
    */
   async load(rebuild?: (id: string, image: string) => Promise<R | undefined>): Promise<string[]> {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 });

@@ -8,9 +8,9 @@ export interface SizeRange {
 }
 
 const mib = 1024 ** 2;
-/** The minimum volume size. A smaller volume cannot hold a useful file system. */
+/** The minimum size of a new volume, also in block mode. A smaller volume cannot hold a useful file system. */
 export const minVolumeBytes: number = 16 * mib;
-/** The default size for a request that specifies none. */
+/** The size for a request without a required size, unless its limit is lower or its data needs more. */
 const usualBytes = 1024 * mib;
 /** Sizes are multiples of this block size. */
 const blockBytes = 4096;

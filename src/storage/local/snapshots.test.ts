@@ -19,7 +19,7 @@ describe.skipIf(!canMount)('a CSI snapshot on a disk without reflinks', () => {
     await driver.remove();
   }, 120_000);
 
-  /** Calls `during` when the first copy has been made, before the freeze. */
+  /** Takes a snapshot of a new, mounted volume, and calls `during` after the first copy pass, before the freeze. */
   async function takeSnapshot(during: (signal: AbortSignal | undefined) => Promise<void>) {
     await mountDisk(driver.disk, 'ext4', 96);
     await driver.start();

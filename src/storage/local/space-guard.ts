@@ -1,6 +1,6 @@
 /**
- * Protects the volumes of a disk from a temporary reflink snapshot whose full size could not be reserved. Each block
- * that the volume overwrites takes new space, and on a full disk the volume's writes would fail. A guard process
+ * Protects the volumes of a disk from a temporary reflink snapshot whose full size could not be reserved. Each shared
+ * block that the volume overwrites takes new space, and on a full disk the volume's writes would fail. A guard process
  * empties the snapshot well before that, and also when the agent dies.
  */
 import { statfs } from 'node:fs/promises';
@@ -25,7 +25,7 @@ truncate -c -s 0 "$1"
 echo $verdict`;
 
 export interface SpaceGuard {
-  /** Aborted when the snapshot has been dropped. */
+  /** Aborted when the guard process ends, which means that the snapshot has been dropped or released. */
   readonly signal: AbortSignal;
   /** Empties the snapshot. @throws Error if the guard had already dropped it */
   release(): Promise<void>;

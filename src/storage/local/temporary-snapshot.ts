@@ -39,7 +39,7 @@ export interface SnapshotOptions {
 export interface TemporarySnapshot {
   readonly image: string;
   readonly record: VolumeRecord;
-  /** Aborted when the snapshot has been dropped. */
+  /** Aborted if the space guard drops the snapshot. Without a guard, it is never aborted. */
   readonly signal: AbortSignal;
 }
 
@@ -80,7 +80,7 @@ export async function withTemporarySnapshot<T>(
     const canceled = options.signal ? AbortSignal.any([options.signal, unstaged]) : unstaged;
     const mountPoint = await volumes.frozenPlace(source, isBlock);
     if (!isShared) await reserve(image);
-    // Reserves space again before the copy, because a pre hook may have written a dump.
+    // Reserves space after the pre hooks, just before the copy, because a hook may have written a dump.
     const around: Around = (copy) => options.around(() => reserve(image).then(copy), canceled);
     const limits = { ...options, around, hasRoomForCopy: () => guard === undefined, isDurable: false };
     const copy = (signal: AbortSignal) => copyImage(source, image, mountPoint, { ...limits, signal });
@@ -104,7 +104,10 @@ export async function withTemporarySnapshot<T>(
   }
 }
 
-/** Resolves to the reason why a snapshot would not fit if the volume were full, or to undefined if it would fit. */
+/**
+ * Checks whether the node has the room that a snapshot of the volume needs in the worst case. Resolves to a description
+ * of the shortage, or to undefined if there is enough room.
+ */
 export async function snapshotShortage(pool: Pool, found: Found<VolumeRecord>): Promise<string | undefined> {
   const { capacityBytes } = found.record;
   const isShared = await sharesBlocks(found);
@@ -135,7 +138,7 @@ export async function whileRoomLasts<T>(
   }
 }
 
-/** Returns the space that a copy takes, including data that is still in the volume's page cache. */
+/** Flushes the volume's file system if it is mounted, and returns the space that a copy of the image takes. */
 async function dataBytes(image: string): Promise<number> {
   const mounted = await mountedVolume(image);
   if (mounted)
@@ -164,7 +167,8 @@ async function chooseDisk({ pool, volumes }: SnapshotParts, found: Found<VolumeR
 }
 
 /**
- * Discards the blocks of deleted files, if the snapshot could then fit. Resolves to whether the image may have holes.
+ * Discards the blocks of deleted files, if the snapshot could then fit. Resolves to whether it ran `fstrim`, which can
+ * leave holes in the image.
  */
 async function trimFor(roomBytes: number, mountPoint: string, disk: Disk): Promise<boolean> {
   const { blocks, bfree, bsize } = await statfs(mountPoint);

@@ -1,4 +1,4 @@
-/** A volume is accessible only from the node that stores it. */
+/** The CSI topology of local volumes, each of which is accessible only from the node that stores it. */
 import type { Topology } from '../../gen/csi/v1/csi_pb.ts';
 import { driverName } from './identity-service.ts';
 

@@ -42,15 +42,15 @@ export class Transfers {
     return false;
   }
 
-  /** The capacity of the largest volume that fits. */
+  /** The most space that can still be committed on any one of the configured disks. */
   async roomBytes(): Promise<number> {
     await this.#pool.open();
     return Math.max(0, ...(await Promise.all(this.#pool.configuredDisks.map((disk) => disk.room()))));
   }
 
   /**
-   * Seals the volume for a move to the node `reader`, so that new mounts are refused. Resolves to whether an earlier
-   * mount still exists.
+   * Seals the volume for a move to the node `reader`, so that new mounts are refused, and aborts a backup that reads it
+   * in place. Resolves to whether the image is still attached to a loop device.
    */
   seal(id: string, reader: string): Promise<boolean> {
     return this.#turns.run(id, async () => {
@@ -117,7 +117,7 @@ export class Transfers {
     return snapshotShortage(this.#pool, await this.#volumes.find(id));
   }
 
-  /** Whether the volume is staged for pods. */
+  /** Whether the image is attached to a loop device, as it is while the volume is staged for pods. */
   async isInUse(id: string): Promise<boolean> {
     return (await loopDevicesOf((await this.#find(id)).image)).length > 0;
   }
@@ -148,7 +148,10 @@ export class Transfers {
     });
   }
 
-  /** Only `prepare` runs under the volume's lock. */
+  /**
+   * Runs `prepare` under the volume's lock, and then the function that it returns as a reader, which continues after
+   * the lock is released. Refuses a sealed volume.
+   */
   async #reading<T>(
     id: string,
     isExclusive: boolean,

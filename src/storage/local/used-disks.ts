@@ -1,4 +1,4 @@
-/** `used-disks.json` in the driver's state directory: a list of all directories that it has used as disks. */
+/** The path of the file that lists the directories that the driver has used as disks. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { readKept } from '../../lib/fs/state-file.ts';
@@ -12,7 +12,10 @@ export function readUsedDisks(stateFolder: string): string[] {
   return Array.isArray(kept) ? kept.filter((entry) => typeof entry === 'string') : [];
 }
 
-/** Whether a directory holds a volume or a snapshot. Returns true if the directory cannot be read. */
+/**
+ * Whether a directory holds a volume or a snapshot. Also returns true if its `volumes` or `snapshots` directory exists
+ * but cannot be listed.
+ */
 export function holdsVolumes(disk: string): boolean {
   try {
     return ['volumes', 'snapshots'].some(

@@ -1,4 +1,4 @@
-/** Creates, expands and deletes volumes. Every operation is idempotent. */
+/** Finds, creates, expands and deletes a node's volumes. Creation, expansion and deletion are idempotent. */
 import { randomUUID } from 'node:crypto';
 import type { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
 import { readMounts } from '../../lib/fs/mountinfo.ts';
@@ -20,7 +20,7 @@ export interface VolumeRequest {
   readonly claim?: ClaimName | undefined;
 }
 
-/** The initial content of a new volume. */
+/** The existing volume or snapshot from which a new volume is copied. */
 interface Content {
   readonly disk: Disk;
   readonly image: string;
@@ -34,7 +34,10 @@ export class Volumes {
   readonly #pool: Pool;
   readonly #turns: KeyedSemaphore;
 
-  /** `turns` holds one lock per volume or snapshot ID. The holder of a lock may read and change that image. */
+  /**
+   * `turns` holds one lock per volume or snapshot ID, whose holder may read and change that image. It also holds a lock
+   * per name during creation.
+   */
   constructor(pool: Pool, turns: KeyedSemaphore) {
     this.#pool = pool;
     this.#turns = turns;
@@ -104,7 +107,7 @@ export class Volumes {
     return this.#pool.reallocate(found);
   }
 
-  /** Reallocates the holes of every volume. Never rejects. */
+  /** Runs {@link reallocate} for every volume, one at a time and under its lock. */
   async reallocateAll(): Promise<void> {
     for (const disk of this.#pool.disks)
       for (const { id } of [...disk.volumes.records])

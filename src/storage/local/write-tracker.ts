@@ -1,6 +1,7 @@
 /**
  * Follows the writes to a loop device through a private instance of the kernel's event tracing. A request is traced
- * when it completes, so a write is either in the image when tracking starts, or is reported later.
+ * when it completes, so a write is either in the image when tracking starts, or is traced later. `requireComplete`
+ * detects lost events.
  */
 import { closeSync, constants, existsSync, openSync, readSync } from 'node:fs';
 import { mkdir, mkdtemp, rmdir, stat, writeFile } from 'node:fs/promises';
@@ -23,14 +24,17 @@ const maxReadsPerDrain = 10_000;
 const removal = { tries: 20, pauseMs: 100 };
 
 export interface WriteTracker {
-  /** Returns the ranges written since the last call. */
+  /** Returns ranges that cover the writes since the last call, rounded to whole chunks. */
   take(): ByteRange[];
   /** Call it while the volume is frozen, after `take`. @throws MissedWritesError unless every write was reported */
   requireComplete(): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** Returns undefined if the kernel cannot trace block requests or does not allow it. */
+/**
+ * Returns undefined if the trace cannot be started, for example because the kernel lacks block tracing or does not
+ * allow it.
+ */
 export async function trackWrites({ image, device }: MountedVolume): Promise<WriteTracker | undefined> {
   const changes = new ChangedChunks((await stat(image)).size);
   const pipe = await startTrace(image, device.number).catch(() => undefined);
@@ -86,7 +90,10 @@ export async function removeTrace(image: string): Promise<void> {
   }
 }
 
-/** Resolves to a file descriptor that yields one line for each request. */
+/**
+ * Starts tracing the device. Resolves to a file descriptor that yields one line for each completed request other than a
+ * read.
+ */
 async function startTrace(image: string, deviceNumber: string): Promise<number> {
   await removeTrace(image);
   const instance = await instanceOf(image);

@@ -1,6 +1,6 @@
 /**
- * An in-memory, single-member consensus for tests. The proposals of one event loop turn commit as one batch in the
- * next. It starts as leader of term 1, and `setTerm` simulates an election.
+ * An in-memory, single-member stand-in for Raft, for tests. The proposals of one event loop turn are committed
+ * together, each as its own entry. It starts as leader of term 1, and `setTerm` simulates an election.
  */
 import {
   type CallOptions,
@@ -50,13 +50,13 @@ export class MemoryProposer<Result> implements Proposer<Result> {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Commits later entries in `term`. */
+  /** Changes the term in which later entries are committed, and notifies the leadership listeners. */
   setTerm(term: number): void {
     this.#leadership = { ...this.#leadership, term };
     for (const listener of this.#listeners) listener(this.#leadership);
   }
 
-  /** Makes every call fail with `code`. Undefined restores normal operation. */
+  /** Makes later proposals and read barriers fail with `code`. Undefined restores normal operation. */
   setFailure(code: ProposalErrorCode | undefined): void {
     this.#failure = code;
   }

@@ -3,7 +3,7 @@ import type { Compare, KeyRange, KeyValue, Operation, RangeOptions, Transaction,
 
 type Contents = ReadonlyMap<string, KeyValue>;
 
-/** The result of one operation: the keys that it read or replaced, or the result of a nested transaction. */
+/** The result of one operation: the items that it read, replaced or deleted, or the result of a nested transaction. */
 export type Found =
   | readonly KeyValue[]
   | { readonly items: readonly KeyValue[]; readonly count: number; readonly more: boolean }

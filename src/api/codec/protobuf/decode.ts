@@ -1,8 +1,7 @@
 /**
  * Decodes `application/vnd.kubernetes.protobuf` request bodies into the object's JSON value. A body is the magic
- * `k8s\0` followed by a `runtime.Unknown` (field 1: the type, field 2: the object's bytes). kubectl 1.32 and later
- * sends built-in kinds this way and has no fallback.
- *
+ * `k8s\0` followed by a `runtime.Unknown` (field 1: the type, field 2: the object's bytes). Since kubectl 1.32,
+ * commands such as `kubectl create deployment` send built-in kinds this way and do not fall back to JSON.
  * Go writes non-pointer scalars even when they are zero. Like Go's JSON encoder, this decoder drops them, unless the
  * schema requires them.
  */
@@ -12,7 +11,7 @@ import { findMessage, type MessageField } from './messages.ts';
 import { readSchemaPart, schemaType } from './schema-parts.ts';
 
 const magic = Buffer.from('k8s\0', 'latin1');
-/** Bounds recursion. No kind needs deeper nesting. */
+/** Messages with deeper nesting are rejected, to bound recursion. */
 const maxDepth = 100;
 
 export class ProtobufError extends Error {

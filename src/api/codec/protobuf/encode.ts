@@ -221,7 +221,7 @@ function mapWriter(name: string, tag: number, type: string): FieldWriter {
 interface Compiled {
   readonly write: ValueWriter;
   readonly wireType: number;
-  /** The value written for an absent field that is always encoded. */
+  /** The value written for an absent field that is always encoded, and for a null list item or map value. */
   readonly zero: unknown;
 }
 

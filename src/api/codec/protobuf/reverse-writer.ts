@@ -91,7 +91,7 @@ export class ReverseWriter {
     this.varint(bytes);
   }
 
-  /** Returns false and writes nothing if the text is not ASCII. */
+  /** Writes ASCII text without a length prefix. Returns false and writes nothing if the text is not ASCII. */
   #ascii(text: string, length: number): boolean {
     const at = this.#reserve(length);
     const buffer = this.#buffer;

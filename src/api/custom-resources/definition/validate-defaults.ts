@@ -1,4 +1,7 @@
-/** Checks that every default is valid for its own schema and has no unknown fields. */
+/**
+ * Checks that each default is valid for its own schema. A default that is an object, other than an embedded resource,
+ * must also have no unknown fields.
+ */
 import type { FieldError } from '../../definition.ts';
 import { fieldInvalid } from '../../meta/field-error.ts';
 import { prune } from '../schema/prune.ts';

@@ -17,7 +17,10 @@ interface Place {
   readonly root: boolean;
   /** The maximum number of values at this position in one object, or undefined if it is unbounded. */
   readonly cardinality: number | undefined;
-  /** The path of the enclosing list or map whose items cannot be matched with their old values, if any. */
+  /**
+   * The path of the outermost enclosing list or atomic object whose contents cannot be matched with their old values,
+   * if any.
+   */
   readonly uncorrelatable: string | undefined;
 }
 

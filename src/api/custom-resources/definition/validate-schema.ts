@@ -1,6 +1,6 @@
 /**
  * Checks that the schema of a CustomResourceDefinition is structural and that its markers, defaults and rules are
- * valid. Field paths and reasons match those of Kubernetes.
+ * valid. Field paths and reasons follow those of Kubernetes where it has the same check.
  */
 import { compilePattern } from '../../../lib/cel/functions/patterns.ts';
 import { CelEvaluationError } from '../../../lib/cel/index.ts';
@@ -18,7 +18,7 @@ type Raw = JSONSchemaProps & StructuralSchema;
 
 const types = ['array', 'boolean', 'integer', 'number', 'object', 'string'];
 const metaFields = new Set(['metadata', 'kind', 'apiVersion']);
-/** Deeper schemas are rejected, because all checks here are recursive. */
+/** Deeper schemas are rejected, to bound the recursion of the checks. */
 const maxDepth = 100;
 
 /** Validates one schema. `path` is its field path in errors, such as `spec.versions[0].schema.openAPIV3Schema`. */
@@ -58,7 +58,10 @@ interface MarkerContext {
 /** Checks for unsupported keywords and for inconsistent `x-kubernetes-*` markers. */
 class MarkerChecks {
   readonly errors: FieldError[] = [];
-  /** False if the schema uses a keyword that a structural schema cannot represent. */
+  /**
+   * False if the schema uses an unsupported keyword such as `$ref` or `patternProperties`. The structural checks are
+   * then skipped.
+   */
   readable = true;
 
   check(schema: Raw, path: Path, context: MarkerContext): void {
@@ -212,7 +215,10 @@ class MarkerChecks {
   }
 }
 
-/** Checks the structural invariants: every node has a type, and allOf, anyOf, oneOf and not only validate values. */
+/**
+ * Checks the structural invariants. For example, a node must have a type unless it is an int-or-string or preserves
+ * unknown fields, and allOf, anyOf, oneOf and not may only validate values.
+ */
 function invariants(schema: Raw, level: Level, path: Path): FieldError[] {
   const errors: FieldError[] = [];
   const { type, items, properties = {} } = schema;
@@ -379,7 +385,9 @@ function nested(schema: Raw, path: Path, skip: Skip = noSkip): FieldError[] {
   return errors;
 }
 
-/** Checks that every field used inside allOf, anyOf, oneOf or not is also declared outside of them. */
+/**
+ * Checks that every field used inside the allOf, anyOf, oneOf or not of `logic` itself is also declared in `structure`.
+ */
 function complete(logic: Raw, structure: Raw, structurePath: Path, logicPath: Path): FieldError[] {
   const errors: FieldError[] = [];
   const inner = (one: Raw, path: Path) => errors.push(...completeNested(one, structure, structurePath, path));

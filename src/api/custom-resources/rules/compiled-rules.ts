@@ -8,14 +8,23 @@ import { type Declaration, declare, maxCardinality, sizesOf } from './declaratio
 
 export interface CompiledRule {
   readonly rule: ValidationRule;
-  /** Absent if the rule is empty or did not compile; `problem` then holds any compile error. */
+  /**
+   * Absent if the rule is empty or invalid. For an invalid rule, such as one that does not compile or is not boolean,
+   * `problem` says why.
+   */
   readonly expression?: CompiledExpression | undefined;
   readonly problem?: string | undefined;
   readonly message?: CompiledExpression | undefined;
   readonly messageProblem?: string | undefined;
-  /** Whether this is a transition rule, which needs an old value. */
+  /**
+   * Whether the rule reads `oldSelf`. Such a transition rule is skipped without an old value, unless it sets
+   * `optionalOldSelf`.
+   */
   readonly usesOldSelf: boolean;
-  /** The maximum estimated cost of one evaluation. `maxCardinality` bounds the number of evaluations. */
+  /**
+   * The maximum estimated cost of one evaluation. `maxCardinality` estimates the number of evaluations where the schema
+   * does not bound it.
+   */
   readonly maxCost: number;
   readonly maxMessageCost: number;
   readonly maxCardinality: number;

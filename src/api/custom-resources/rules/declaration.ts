@@ -1,6 +1,7 @@
 /**
  * The view that CEL rules have of a structural schema: types for the checker, and size bounds for cost estimation.
- * Field names that are not identifiers are escaped. Fields that the schema does not describe are invisible.
+ * Field names that are not identifiers are escaped. A field is invisible if the schema does not give its type or its
+ * name cannot be escaped.
  */
 import type { Range } from '../../../lib/cel/index.ts';
 import {

@@ -1,6 +1,7 @@
 /**
  * Validates values against the CEL rules of their schema. All rules of one object share a cost budget. Transition rules
- * (`oldSelf`) need an old value to compare with. Other rules ratchet: a failure on an unchanged value is ignored.
+ * (`oldSelf`) run only if there is an old value, unless they set `optionalOldSelf`. Other rules ratchet: a false result
+ * for an unchanged value is ignored.
  */
 import { CelBudgetError, CelEvaluationError, type CompiledExpression } from '../../../lib/cel/index.ts';
 import { fromJson, none, Optional } from '../../../lib/cel/values.ts';
@@ -84,7 +85,10 @@ class RuleRun {
     }
   }
 
-  /** Returns undefined if the evaluation failed, after recording the error. */
+  /**
+   * Returns whether the rule holds. If the evaluation fails or exceeds a cost limit, records an error and returns
+   * undefined.
+   */
   #evaluate(
     expression: CompiledExpression,
     variables: Record<string, unknown>,

@@ -1,4 +1,4 @@
-/** Applies the defaults of a structural schema. */
+/** Applies the defaults of a structural schema, and drops null fields that it does not allow. */
 import { additionalSchema, isJsonObject, type StructuralSchema, schemaOfKey } from './schema.ts';
 
 /** Removes, in place, null values of fields that are not nullable and have no default. */

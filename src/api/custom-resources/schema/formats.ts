@@ -108,7 +108,7 @@ export function isKnownFormat(format: string): boolean {
   return testOf(format) !== undefined;
 }
 
-/** Returns true for an unknown format. */
+/** Whether the text has the given format. Any text matches an unknown format. */
 export function matchesFormat(format: string, text: string): boolean {
   return testOf(format)?.(text) ?? true;
 }

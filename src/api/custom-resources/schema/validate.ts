@@ -1,6 +1,7 @@
 /**
- * Validates values against a structural schema, with the error messages of Kubernetes. On update, unchanged values are
- * not validated (ratcheting), so a stricter schema does not block updates to existing objects.
+ * Validates values against a structural schema, with the error messages of Kubernetes. On update, a value that equals
+ * its counterpart in the old object is not validated (ratcheting), so a stricter schema does not block changes to other
+ * fields.
  */
 import { compilePattern } from '../../../lib/cel/functions/patterns.ts';
 import { codePoints } from '../../../lib/cel/values.ts';
@@ -11,7 +12,7 @@ import { correlate, unchanged } from './correlate.ts';
 import { matchesFormat } from './formats.ts';
 import { additionalSchema, childPath, isJsonObject, type JsonObject, type StructuralSchema } from './schema.ts';
 
-/** Validation stops after this many errors. */
+/** No further values are validated once this many errors have been found. */
 const maxErrors = 200;
 
 /** The corresponding value in the old object. */

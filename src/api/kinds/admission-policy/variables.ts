@@ -1,4 +1,7 @@
-/** Named expressions of an admission policy, each of which may use those before it. */
+/**
+ * Validates the variables of an admission policy and infers their types. Each variable is a named expression that may
+ * use those declared before it.
+ */
 import type { celTypes } from '../../../lib/cel/index.ts';
 import { admissionEnvironment, compileAdmission, dynType } from '../../cel/admission.ts';
 import type { FieldError } from '../../definition.ts';

@@ -1,6 +1,6 @@
 /**
- * certificates.k8s.io/v1 ClusterTrustBundle: CA certificates that pods mount. Admission checks that the writer has the
- * `attest` permission for the bundle's signer.
+ * certificates.k8s.io/v1 ClusterTrustBundle: CA certificates that pods mount. If the bundle names a signer, admission
+ * checks that the writer has the `attest` permission for it.
  */
 import type { ClusterTrustBundle } from '../../generated/types/certificates-v1.ts';
 import { column, nameColumn } from '../../table/column.ts';

@@ -1,6 +1,6 @@
 /**
- * Parses CronJob schedules: five cron fields, or a descriptor such as `@daily`. The controller computes the start
- * times.
+ * Parses CronJob and backup schedules: five cron fields, or a descriptor such as `@daily` or `@every 1h`, with an
+ * optional time zone prefix. Start times are computed elsewhere.
  */
 import { parseDurationMs } from '../../../lib/duration.ts';
 
@@ -37,8 +37,9 @@ const crontabKinds = kinds.with(4, { low: 0, high: 7, names: days });
 export interface CronField {
   readonly values: ReadonlySet<number>;
   /**
-   * Whether the field is unrestricted (`*` or `?`). If one of the two day fields is unrestricted, only the other
-   * applies.
+   * Whether the field counts as unrestricted, as `*` and `?` do. The `crontab` dialect also counts a star with any
+   * step. The flag decides how the two day fields combine: a date must match both if either has it, and otherwise only
+   * one of them.
    */
   readonly isAny: boolean;
 }

@@ -74,7 +74,10 @@ function validateTimeZone(zone: string | undefined): FieldError[] {
   return isTimeZone(zone) ? [] : [fieldInvalid(field, zone, `unknown time zone ${zone}`)];
 }
 
-/** Rejects offsets such as `+02:00`, which Intl accepts but which are not IANA zones. */
+/**
+ * Whether Intl knows the time zone name. Offsets such as `+02:00` are rejected, although Intl accepts them, because
+ * they are not IANA zones.
+ */
 function isTimeZone(zone: string): boolean {
   if (!/^[A-Za-z._][A-Za-z._0-9+-]*(?:\/[A-Za-z._0-9+][A-Za-z._0-9+-]*)*$/.test(zone)) return false;
   try {

@@ -1,4 +1,7 @@
-/** A CustomResourceDefinition in a Kubernetes-owned group must record its approval in an annotation. */
+/**
+ * A CustomResourceDefinition in a Kubernetes-owned group needs an annotation that links to its approval or declares it
+ * unapproved.
+ */
 import type { CustomResourceDefinition } from '../../generated/types/apiextensions-v1.ts';
 
 export const approvalAnnotation = 'api-approved.kubernetes.io';
@@ -12,7 +15,7 @@ export interface Approval {
   readonly message: string;
 }
 
-/** Returns undefined if the group needs no approval. */
+/** Returns the approval state that the annotation records, or undefined if the group needs no approval. */
 export function approvalOf({ spec, metadata }: Partial<CustomResourceDefinition>): Approval | undefined {
   const group = spec?.group ?? '';
   if (!owners.some((owner) => group === owner || group.endsWith(`.${owner}`))) return undefined;

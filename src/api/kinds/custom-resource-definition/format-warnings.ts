@@ -6,7 +6,7 @@ import { isKnownFormat } from '../../custom-resources/schema/formats.ts';
 import { type StructuralSchema, subschemas } from '../../custom-resources/schema/schema.ts';
 import type { CustomResourceDefinition } from '../../generated/types/apiextensions-v1.ts';
 
-/** On update, returns only the warnings that the old definition did not have. */
+/** Returns the schema warnings. On update, omits those that the old definition also had. */
 export function formatWarnings(definition: CustomResourceDefinition, old?: CustomResourceDefinition): string[] {
   const before = old ? schemaWarnings(old) : new Set();
   return [...schemaWarnings(definition)].filter((warning) => !before.has(warning));

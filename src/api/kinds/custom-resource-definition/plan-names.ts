@@ -1,4 +1,7 @@
-/** Computes the accepted names of a CustomResourceDefinition and its naming and approval conditions. */
+/**
+ * Computes the accepted names of a CustomResourceDefinition, and its NamesAccepted, Established and approval
+ * conditions.
+ */
 import type {
   CustomResourceDefinition,
   CustomResourceDefinitionCondition,

@@ -1,6 +1,6 @@
 /**
- * Validates the names and versions of CustomResourceDefinitions. `src/api/custom-resources/definition` validates
- * schemas.
+ * Validates CustomResourceDefinitions. The checks for each version's schema and settings, and for conversion, are in
+ * `src/api/custom-resources/definition`.
  */
 import { validateConversion } from '../../custom-resources/definition/validate-conversion.ts';
 import { validateVersions } from '../../custom-resources/definition/validate-version.ts';

@@ -21,7 +21,7 @@ export const deploymentStrategy = typedStrategy<Deployment>({
   prepareForUpdate(deployment, old) {
     keepStatus(deployment, old);
     moveGeneration(deployment, old);
-    // Annotations are copied to the ReplicaSets, so changing them also increments the generation.
+    // The controller copies most annotations to the ReplicaSet, so changing annotations also increments the generation.
     const { metadata } = deployment;
     if (!isDeepStrictEqual(metadata?.annotations ?? {}, old.metadata?.annotations ?? {}))
       metadata!.generation = (old.metadata?.generation ?? 0) + 1;

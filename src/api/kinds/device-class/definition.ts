@@ -11,7 +11,7 @@ import { firstGeneration, moveGeneration, typedStrategy } from '../strategy.ts';
 
 const maxConfigs = 32;
 
-/** Also requires that `requests.NAME`, the name of the resource in a quota, is a valid qualified name. */
+/** Requires an extended resource name whose form in a quota, `requests.NAME`, is also a valid qualified name. */
 function validExtendedResourceName(name: string): string | undefined {
   const isValid = isExtendedResource(name) && !validQualifiedName(`requests.${name}`);
   return isValid ? undefined : 'must be a valid extended resource name';

@@ -41,7 +41,7 @@ export const deviceTaintRuleDefinition = defineKind({
     prepareForUpdate(rule, old, { nowMs }) {
       keepStatus(rule, old);
       const [taint, before] = [rule.spec?.taint, old.spec?.taint];
-      // Reset timeAdded when the effect changes, because toleration periods count from that change.
+      // Toleration periods count from timeAdded, so a new effect resets it, unless the client also changed timeAdded.
       const isRestarted = taint?.effect !== before?.effect && taint?.timeAdded === before?.timeAdded;
       if (taint && (isRestarted || !taint.timeAdded)) taint.timeAdded = timestampOf(nowMs);
       moveGeneration(rule, old);
@@ -62,7 +62,7 @@ export const deviceTaintRuleDefinition = defineKind({
 function validateRule({ spec }: DeviceTaintRule): FieldError[] {
   const { driver, pool, device } = spec?.deviceSelector ?? {};
   const field = 'spec.deviceSelector';
-  // Reject empty values: if treated as absent, they would select every device.
+  // Reject empty values: treating one as absent would widen the selector to any driver, pool or device name.
   const empty = Object.entries({ driver, pool, device }).filter(([, value]) => value === '');
   return [
     ...empty.map(([name]) => fieldRequired(`${field}.${name}`)),

@@ -1,4 +1,4 @@
-/** The columns of `kubectl get endpoints` and `endpointslices`, which show only the first few entries. */
+/** The columns of `kubectl get endpoints` and `endpointslices`. Long lists of addresses or ports are truncated. */
 import type { Endpoints } from '../../generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../generated/types/discovery-v1.ts';
 import { column } from '../../table/column.ts';

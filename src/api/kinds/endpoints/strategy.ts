@@ -33,7 +33,7 @@ export const endpointSliceStrategy = typedStrategy<EndpointSlice>({
   },
   warnings: ({ metadata, addressType, endpoints = [] }, old) => [
     ...(addressType === 'FQDN' && !old ? ['spec.addressType: FQDN endpoints are deprecated'] : []),
-    // Skip slices of the built-in controllers, which write addresses in canonical form.
+    // Skip FQDN slices, and slices of the built-in controllers, which write IP addresses in canonical form.
     ...(metadata?.labels?.[managedBy]?.endsWith('-controller.k8s.io') || addressType === 'FQDN'
       ? []
       : endpoints.flatMap(({ addresses = [] }, index) =>
@@ -87,7 +87,10 @@ function duplicatePortNames(ports: EndpointSlice['ports']): FieldError[] {
   });
 }
 
-/** Rejects unspecified, loopback and link-local addresses, whose meaning depends on the host. */
+/**
+ * Rejects unspecified, loopback and link-local unicast addresses, whose meaning depends on the host. They are
+ * recognized by their canonical text form.
+ */
 export function specialIp(field: string, address: string): FieldError[] {
   const told = (range: string) => [fieldInvalid(field, address, `may not be in the ${range}`)];
   if (/^0\.0\.0\.0$|^::$/.test(address)) return [fieldInvalid(field, address, `may not be unspecified (${address})`)];

@@ -29,7 +29,7 @@ const stored: StoredForm = {
   fromStored: (object) => rename(object, newName, 'events.k8s.io/v1'),
 };
 
-/** Fields that core/v1 serializes even when they are empty. The conversion omits them if they are empty. */
+/** Fields that core/v1 serializes even when they are empty, and that events.k8s.io/v1 omits in that case. */
 const leftOutWhenEmpty = new Set(['reportingComponent', 'reportingInstance']);
 
 function rename(object: KubernetesObject, names: ReadonlyMap<string, string>, apiVersion: string): KubernetesObject {

@@ -26,7 +26,7 @@ const common: TypedStrategy<Event> = {
 
 export const eventStrategy = typedStrategy<Event>(common);
 
-/** The maximum field lengths in characters, as in Kubernetes. */
+/** The maximum field lengths of an event that is created through events.k8s.io/v1. */
 const maxLengths = { reportingInstance: 128, action: 128, reason: 128, message: 1024 } as const;
 
 /** Nothing but metadata and series may change through events.k8s.io/v1. */
@@ -47,8 +47,8 @@ const immutable = [
 ] as const;
 
 /**
- * events.k8s.io/v1 validates strictly, while core/v1 stays lenient for old clients. As in Kubernetes, objects and
- * errors use the core/v1 form.
+ * events.k8s.io/v1 validates strictly, while core/v1 stays lenient for old clients. The strategy receives objects in
+ * the core/v1 form, so most errors use core/v1 field names.
  */
 export const eventsV1Strategy = typedStrategy<Event>({
   ...common,

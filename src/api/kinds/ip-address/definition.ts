@@ -1,5 +1,6 @@
 /**
- * networking.k8s.io/v1 IPAddress: records the owner of an address in a ServiceCIDR. The object's name is the address.
+ * networking.k8s.io/v1 IPAddress: records the owner of an IP address, such as a Service's cluster IP. The object's name
+ * is the address.
  */
 import type { IPAddress } from '../../generated/types/networking-v1.ts';
 import { fieldRequired } from '../../meta/field-error.ts';

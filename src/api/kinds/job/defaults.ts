@@ -41,7 +41,10 @@ export function setJobTemplateDefaults(spec: JobSpec): void {
   if (spec.template?.spec) setPodSpecDefaults(spec.template.spec);
 }
 
-/** Generates a selector from the Job's UID, so that two Jobs never select the same pods. */
+/**
+ * Unless `manualSelector` is set, labels the template with the Job's name and UID and selects on the UID, so that the
+ * Job selects only its own pods.
+ */
 export function generateSelector({ metadata, spec }: Job): void {
   if (!spec || spec.manualSelector) return;
   const uid = metadata?.uid ?? '';

@@ -1,4 +1,4 @@
-/** Parses a Job's completion indexes, written as increasing numbers and ranges such as `1,3-5,7`. */
+/** Validates and counts a Job's completion indexes, written as increasing numbers and ranges such as `1,3-5,7`. */
 
 /** Returns the number of indexes, or an error message. Every index must be below `completions`. */
 export function parseIndexes(text: string, completions: number): number | string {

@@ -29,7 +29,10 @@ export const jobStrategy = typedStrategy<Job>({
   ],
 });
 
-/** A Job that exceeds both of these limits gets a warning, because its completed indexes may be too many to track. */
+/**
+ * An Indexed Job that exceeds both of these limits gets a warning, because its completed indexes may be too many to
+ * track.
+ */
 const manyCompletions = 100_000;
 const manyAtATime = 10_000;
 

@@ -18,7 +18,7 @@ export function validateJobUpdate(job: Job, old: Job): FieldError[] {
   ];
 }
 
-/** An indexed Job may change `completions` only while keeping it equal to `parallelism`. */
+/** `completions` is immutable, except that an indexed Job may change it to a value equal to `parallelism`. */
 function validateCompletions(spec: Partial<JobSpec>, before: Partial<JobSpec>): FieldError[] {
   const field = 'spec.completions';
   if (spec.completionMode !== 'Indexed') return immutable(field, spec.completions, before.completions);
@@ -39,7 +39,8 @@ function isIdle(job: Job): boolean {
 
 /**
  * Returns the template that an update must equal: the old one. If the Job is idle (see `isIdle`), the mutable fields
- * are copied from `wanted`: labels, annotations, scheduling directives and container resources.
+ * are copied from `wanted`: labels, annotations, node selector, node affinity, tolerations, scheduling gates and
+ * container resources.
  */
 function comparableTemplate(old: Job, wanted: PodTemplateSpec | undefined): PodTemplateSpec | undefined {
   const template = old.spec?.template;

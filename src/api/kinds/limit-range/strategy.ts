@@ -1,6 +1,6 @@
 /**
- * The LimitRange strategy. As in Kubernetes, defaulting completes the container limits, so pod admission only needs to
- * look them up.
+ * The LimitRange strategy. As in Kubernetes, defaulting derives missing `default` and `defaultRequest` amounts for
+ * containers from the other amounts, so pod admission only needs to look them up.
  */
 import type { FieldError } from '../../definition.ts';
 import type { Quantity } from '../../generated/types/apimachinery.ts';

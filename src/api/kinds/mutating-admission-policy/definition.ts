@@ -1,6 +1,6 @@
 /**
- * MutatingAdmissionPolicy and its binding. admissionregistration.k8s.io/v1 and v1beta1 have the same fields. Objects
- * are stored as v1beta1, the version that earlier releases stored.
+ * MutatingAdmissionPolicy and its binding. admissionregistration.k8s.io/v1 and v1beta1 have the same fields, and both
+ * versions are stored as v1beta1.
  */
 
 import type { ResourceDefinition } from '../../definition.ts';

@@ -10,6 +10,6 @@ export const uninitializedTaint: Taint = {
 
 /**
  * The node's IP addresses as the agent sees them, comma-separated. The cloud provider must recognize these addresses.
- * Once the provider has set the Node's addresses, the agent stops setting them.
+ * The agent's reports do not overwrite the addresses in the status of a Node that has this annotation.
  */
 export const providedAddressAnnotation = 'alpha.kubernetes.io/provided-node-ip';

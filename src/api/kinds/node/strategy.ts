@@ -31,7 +31,7 @@ export const nodeStrategy = typedStrategy<Node>({
     const { status } = node;
     if (status?.capacity) status.allocatable ??= { ...status.capacity };
   },
-  // Fills in the required status fields even if no agent has reported yet.
+  // Defaults `daemonEndpoints` and `nodeInfo`, so that they are present even if no agent has reported yet.
   prepareForCreate(node) {
     node.status = {
       daemonEndpoints: { kubeletEndpoint: { Port: 0 } },

@@ -25,7 +25,8 @@ export function normalizeDataSources(spec: PersistentVolumeClaimSpec | undefined
 }
 
 /**
- * `dataSource` supports only claims and snapshots. As in Kubernetes, any other source is silently dropped, in place.
+ * Deletes a `dataSource` that is neither a claim nor a snapshot. As in Kubernetes, this is not an error; other sources
+ * must be given in `dataSourceRef`.
  */
 export function dropForeignSource(spec: PersistentVolumeClaimSpec | undefined): void {
   const source = spec?.dataSource;

@@ -23,7 +23,7 @@ export const persistentVolumeStrategy = typedStrategy<PersistentVolume>({
     keepAllButStatus(volume, old);
     const { status } = volume;
     if (!status) return;
-    // Record the time of a phase change, unless the client set it.
+    // Record the time of a phase change, unless the client supplied a new time.
     const before = old.status?.lastPhaseTransitionTime;
     if (status.phase !== old.status?.phase) {
       if (!status.lastPhaseTransitionTime || status.lastPhaseTransitionTime === before) {
@@ -33,7 +33,7 @@ export const persistentVolumeStrategy = typedStrategy<PersistentVolume>({
   },
   warnings: persistentVolumeWarnings,
   validate: validatePersistentVolume,
-  // The iSCSI fields are checked only on create, so that stored volumes can still be updated and deleted.
+  // `validateIscsi` runs only on create, so that a stored volume that would fail it can still be updated and deleted.
   validateCreate: ({ spec }) => (spec?.iscsi ? validateIscsi(spec.iscsi, 'spec.iscsi') : []),
   validateUpdate: validatePersistentVolumeUpdate,
   validateStatusUpdate: () => [],

@@ -12,7 +12,9 @@ const names = [
 ];
 const maxLun = 255;
 
-/** Checks formats and optional fields. `requiredParts` checks the required ones. */
+/**
+ * Checks the iSCSI names, the LUN and the CHAP secret. `requiredParts` checks that `targetPortal` and `iqn` are set.
+ */
 export function validateIscsi(iscsi: ISCSIVolumeSource | ISCSIPersistentVolumeSource, field: string): FieldError[] {
   const { iqn, initiatorName, lun, chapAuthDiscovery, chapAuthSession, secretRef } = iscsi;
   const needsSecret = chapAuthDiscovery || chapAuthSession;

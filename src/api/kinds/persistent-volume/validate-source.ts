@@ -5,7 +5,7 @@ import { fieldForbidden, fieldInvalid, fieldRequired, fieldTooLong } from '../..
 import { dns1123Subdomain } from '../../meta/names.ts';
 import { matches, oneOf, required } from '../checks.ts';
 
-/** Maps each source to its required fields, in the order in which Kubernetes checks them. */
+/** Maps each source, in the order in which Kubernetes checks them, to the fields that `requiredParts` requires. */
 const sources: Readonly<Record<string, readonly string[]>> = {
   hostPath: ['path'],
   gcePersistentDisk: ['pdName'],
@@ -106,7 +106,7 @@ function validateCsi(csi: NonNullable<PersistentVolumeSpec['csi']>, field: strin
   ];
 }
 
-/** Validates a CSI driver name. An absent name passes. */
+/** Validates the name of a CSI driver or a device (DRA) driver. An absent or empty name passes. */
 export function validateDriverName(field: string, driver: string | undefined): FieldError[] {
   if (!driver) return [];
   if (driver.length > maxDriverLength) return [fieldTooLong(field, maxDriverLength)];

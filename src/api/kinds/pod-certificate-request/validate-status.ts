@@ -1,4 +1,7 @@
-/** A signer resolves a PodCertificateRequest once, as Issued, Denied or Failed. The status is immutable afterwards. */
+/**
+ * Validation of a PodCertificateRequest's status. A signer resolves a request once, as Issued, Denied or Failed, and
+ * the status is immutable afterwards.
+ */
 import type { X509Certificate } from 'node:crypto';
 import type { FieldError, StrategyContext } from '../../definition.ts';
 import type { PodCertificateRequest as Request } from '../../generated/types/certificates-v1.ts';

@@ -1,5 +1,6 @@
 /**
- * The deprecated AppArmor annotations. On a pod they are converted to fields; on a template they only cause warnings.
+ * The deprecated AppArmor annotations. They cause warnings, and on a pod, unlike on a template, they are also converted
+ * to fields.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { AppArmorProfile, Container, Pod, PodSpec } from '../../generated/types/core-v1.ts';
@@ -15,7 +16,10 @@ type Annotations = Readonly<Record<string, string>>;
  */
 const taken = new WeakMap<object, string[]>();
 
-/** Copies the AppArmor annotations into the containers' fields, in place. */
+/**
+ * Copies each valid AppArmor annotation into its container's `appArmorProfile`, unless that field is set or the pod has
+ * the same profile, and records the deprecation warnings. Windows pods are skipped.
+ */
 export function takeAppArmorAnnotations(pod: Pod): void {
   const { metadata, spec } = pod;
   const annotations = metadata?.annotations;

@@ -6,7 +6,7 @@ import { type PrintedStatus, printedStatus } from './printed-status.ts';
 
 const wide = { priority: 1 };
 
-/** Caches the printed status of the most recent pod, because three cells of a row use it. */
+/** Caches the result of the latest `printedStatus` call, because three cells of a row use it. */
 let last: { readonly pod: Pod; readonly printed: PrintedStatus } | undefined;
 
 function printedOf(pod: Pod): PrintedStatus {

@@ -1,6 +1,6 @@
 /**
- * Warns about files of one volume whose paths are equal or nested. The later file hides the earlier one, or the volume
- * cannot be created.
+ * Warns about files of one volume whose paths are equal or nested, because the later file hides the earlier one or the
+ * volume cannot be created. Also warns about empty sources in a projected volume.
  */
 import type { Volume, VolumeProjection } from '../../generated/types/core-v1.ts';
 import { certificatePaths } from './validate-certificate-sources.ts';

@@ -25,9 +25,9 @@ function exceeds(total: Quantity | undefined, amount: string | number | undefine
 }
 
 /**
- * Fills in missing pod-level requests and limits from the containers, in place, unless the pod sets none at all. It
- * runs on creation and resize, after admission has added containers and their resources. Templates and other pod
- * updates get no such defaults.
+ * Derives missing pod-level requests and limits, in place, from the containers and the pod-level amounts that are set.
+ * Does nothing if none is set. It runs on creation and resize, after admission has added containers and their
+ * resources. Templates and other pod updates get no such defaults.
  */
 export function setPodLevelDefaults(spec: PodSpec): void {
   if (!hasAmounts(spec.resources)) return;

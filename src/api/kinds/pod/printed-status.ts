@@ -72,7 +72,7 @@ function initState(statuses: readonly ContainerStatus[], inits: readonly Contain
   return { ready, restarts, sidecarRestarts, word };
 }
 
-/** The first waiting or terminated container determines the status word. */
+/** Sums up the regular containers. `word` comes from the first one that has terminated or is waiting with a reason. */
 function mainState(statuses: readonly ContainerStatus[]) {
   let ready = 0;
   let running = false;

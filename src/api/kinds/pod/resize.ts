@@ -15,8 +15,8 @@ const mirrorAnnotation = 'kubernetes.io/config.mirror';
 type Lists = 'containers' | 'initContainers';
 
 /**
- * Prepares a resize in place. A container list whose names differ from the pod's is left as sent, so that
- * {@link validateResize} rejects it.
+ * Rewrites `pod` in place as the stored pod with the requested resources and resize policies. A container list whose
+ * names differ from the stored ones is left as sent, so that {@link validateResize} rejects it.
  */
 export function prepareResize(pod: Pod, old: Pod): void {
   const { spec } = pod;
@@ -52,7 +52,8 @@ export function validateResize(pod: Pod, old: Pod): FieldError[] {
     return [fieldForbidden('', 'static pods cannot be resized')];
   }
   if (old.spec.os?.name === 'windows') return [fieldForbidden('', 'windows pods cannot be resized')];
-  // Ignore errors that the stored pod already has, because an earlier release may have accepted that pod.
+  // Ignore errors that the stored pod already has, so that a pod that was accepted under looser rules can still be
+  // resized.
   const known = new Set(validatePod(old).map((error) => JSON.stringify(error)));
   const errors = validatePod(pod).filter((error) => !known.has(JSON.stringify(error)));
   if (errors.length === 0 && qosClass(pod) !== (old.status?.qosClass ?? qosClass(old))) {

@@ -25,7 +25,8 @@ const hostnameUse = "this is used in the Pod's hostname, which can result in sur
 
 export const podStrategy = typedStrategy<Pod>({
   warnings(pod, old) {
-    // On update, warn only about new ephemeral containers. Other updates usually come from controllers.
+    // On update, warn only about new ephemeral containers. The rest of the spec was checked for warnings on create, and
+    // little of it can change.
     if (old) return ephemeralContainerWarnings(pod.spec, old.spec);
     return [...nameWarnings(pod.metadata?.name, hostnameUse), ...podWarnings(pod)];
   },

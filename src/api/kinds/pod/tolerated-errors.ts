@@ -1,6 +1,6 @@
 /**
- * Errors for which Kubernetes rejects a pod, but Trimast only warns. Earlier releases ran pods with these errors, so
- * rejecting them would keep an existing workload from replacing its pods.
+ * Errors for which Kubernetes rejects a pod, but Trimast only warns. Stored workloads may have these errors, and
+ * rejecting them would keep such a workload from replacing its pods.
  */
 
 import type { FieldError } from '../../definition.ts';
@@ -49,7 +49,7 @@ export function toleratedErrorWarnings(spec: PodSpec, field: string): string[] {
   return errors.map(asWarning);
 }
 
-/** Returns warnings for the ephemeral containers that an update adds. */
+/** Warns about fields that Kubernetes forbids in ephemeral containers, for the containers that an update adds. */
 export function ephemeralContainerWarnings(spec: PodSpec | undefined, old: PodSpec | undefined): string[] {
   return each('spec.ephemeralContainers', spec?.ephemeralContainers, (container, field) => {
     if (old?.ephemeralContainers?.some(({ name }) => name === container.name)) return [];

@@ -1,4 +1,4 @@
-/** The projected volume sources `podCertificate` and `clusterTrustBundle`. */
+/** Validation of the projected volume sources `podCertificate` and `clusterTrustBundle`. */
 import type { FieldError } from '../../definition.ts';
 import type {
   ClusterTrustBundleProjection,
@@ -84,8 +84,8 @@ function validateBundleChoice(bundle: ClusterTrustBundleProjection, field: strin
 }
 
 /**
- * Requires a relative path that does not start with two dots, a prefix reserved for the agent's own entries in the
- * volume.
+ * Rejects a path that is absolute, has a `..` segment, or starts with two dots, a prefix reserved for the agent's own
+ * entries in the volume. An absent path passes.
  */
 function validateFilePath(field: string, path: string | undefined): FieldError[] {
   const errors = localPath(field, path);

@@ -99,7 +99,10 @@ function validatePorts(ports: readonly ContainerPort[] | undefined, hostNetwork:
   ];
 }
 
-/** Two containers of a pod cannot use the same host port. Init containers are not checked. */
+/**
+ * Rejects two ports with the same protocol, host IP and host port, whether in one container or in two. Only
+ * `spec.containers` is checked.
+ */
 function hostPortConflicts(spec: PodSpec, field: string): FieldError[] {
   const seen = new Set<string>();
   return each(`${field}.containers`, spec.containers, (container, at) =>
@@ -147,7 +150,7 @@ function validateRecursiveReadOnly(mount: VolumeMount, field: string): FieldErro
   ];
 }
 
-/** Requires a relative path without `..` segments. */
+/** Rejects a path that is absolute or has a `..` segment. An absent or empty path passes. */
 export function localPath(field: string, path: string | undefined): FieldError[] {
   if (!path) return [];
   const errors: FieldError[] = [];

@@ -1,4 +1,6 @@
-/** Host aliases and DNS search domains, which the agent writes into a pod's /etc/hosts and resolv.conf. */
+/**
+ * Validation of host aliases and DNS search domains, which the agent writes into a pod's /etc/hosts and resolv.conf.
+ */
 import type { FieldError } from '../../definition.ts';
 import type { PodSpec } from '../../generated/types/core-v1.ts';
 import { fieldInvalid } from '../../meta/field-error.ts';

@@ -1,4 +1,4 @@
-/** Validation of a container's requests and limits. */
+/** Validation of the requests and limits of a container, or of a pod as a whole. */
 import type { FieldError } from '../../definition.ts';
 import type { ResourceRequirements } from '../../generated/types/core-v1.ts';
 import { fieldInvalid, fieldRequired } from '../../meta/field-error.ts';

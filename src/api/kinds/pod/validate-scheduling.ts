@@ -1,4 +1,6 @@
-/** Validation of a pod's scheduling fields: tolerations, affinity, topology spread and scheduling gates. */
+/**
+ * Validation of a pod's scheduling fields: node selector, tolerations, affinity, topology spread and scheduling gates.
+ */
 import type { FieldError } from '../../definition.ts';
 import type {
   Affinity,

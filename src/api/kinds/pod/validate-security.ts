@@ -1,4 +1,4 @@
-/** Validation of pod and container security contexts. */
+/** Validation of pod and container security contexts, and of related pod fields such as `hostUsers`. */
 
 import type { FieldError } from '../../definition.ts';
 import type { PodSecurityContext, PodSpec, SeccompProfile, SecurityContext } from '../../generated/types/core-v1.ts';
@@ -79,8 +79,8 @@ export function validatePodSecurity(
 }
 
 /**
- * A pod with its own user namespace cannot use host namespaces or block devices. The field names in the errors are
- * spelled as in Kubernetes.
+ * A pod with its own user namespace cannot use host namespaces or block devices. `HostPID` and `HostIPC` are
+ * capitalized in the errors, as in Kubernetes.
  */
 function validateHostUsers(spec: PodSpec, field: string): FieldError[] {
   if (spec.hostUsers !== false) return [];

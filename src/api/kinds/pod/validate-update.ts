@@ -61,7 +61,10 @@ export function validateMirrorUpdate(pod: Pod, old: Pod): FieldError[] {
   return [fieldForbidden(`metadata.annotations[${mirrorAnnotation}]`, 'may not add or remove mirror pod annotation')];
 }
 
-/** Returns the immutable part of the spec. */
+/**
+ * Returns the part of the spec that must be equal before and after an update. The fields left out are mutable or have
+ * their own rules.
+ */
 function fixedPart(spec: PodSpec, old: PodSpec, gated: boolean): object {
   const { activeDeadlineSeconds: _a, tolerations: _b, schedulingGates: _c, ephemeralContainers: _d, ...rest } = spec;
   const fixed: Partial<PodSpec> = {

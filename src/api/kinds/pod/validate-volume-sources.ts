@@ -1,6 +1,6 @@
 /**
- * Checks the required fields of volume sources. Pods are checked only on create, so that a stored pod can always be
- * updated and deleted. Templates are checked on every write.
+ * Validation of volume sources beyond what `validateVolumes` checks. It runs for pods only on create, so that a stored
+ * pod that would fail it can still be updated and deleted. Templates are checked on updates too.
  */
 import type { FieldError } from '../../definition.ts';
 import type { ProjectedVolumeSource, Volume, VolumeProjection } from '../../generated/types/core-v1.ts';
@@ -12,7 +12,7 @@ import { validateClaimSpec } from '../persistent-volume-claim/validate.ts';
 import { validateCertificateSources } from './validate-certificate-sources.ts';
 import { localPath } from './validate-containers.ts';
 
-/** The sources whose required fields `validateVolumes` already checks. */
+/** The sources that skip `requiredParts`, because `validateVolumes` already checks their required fields. */
 const known = new Set(['hostPath', 'nfs']);
 
 export function validateVolumeSources(volumes: readonly Volume[] | undefined, field: string): FieldError[] {

@@ -60,7 +60,7 @@ export function validatePodSpec(spec: PodSpec, field: string): FieldError[] {
 
 /**
  * Rejects negative pod-level amounts, which would free capacity on a node. Other errors in pod-level resources only
- * cause warnings.
+ * cause warnings, except in a resize.
  */
 function validateNoneNegative(resources: ResourceRequirements | undefined, field: string): FieldError[] {
   return (['requests', 'limits'] as const).flatMap((list) =>
@@ -92,10 +92,7 @@ function validateAddress(field: string, address: string | undefined): FieldError
   return required(field, address).length > 0 ? required(field, address) : [fieldInvalid(field, address, problem)];
 }
 
-/**
- * Checked on creation only: earlier releases accepted any `hostnameOverride`, and the pods that they stored must remain
- * updatable.
- */
+/** Checked on creation only, so that a stored pod with an invalid `hostnameOverride` remains updatable. */
 function validateHostnameOverride(spec: PodSpec | undefined): FieldError[] {
   const name = spec?.hostnameOverride;
   if (!name) return [];

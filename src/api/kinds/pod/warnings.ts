@@ -1,6 +1,6 @@
 /**
- * Warnings about valid pods with ineffective or misleading settings. The wording matches Kubernetes, because users
- * search for it.
+ * Warnings about accepted pods and pod templates whose settings are, for example, ineffective or misleading. Warnings
+ * that Kubernetes also gives use its wording, because users search for it.
  */
 
 import type {
@@ -56,7 +56,7 @@ export function templateWarnings(
   return warningsOf(template?.metadata, template?.spec, place);
 }
 
-/** Returns the warnings in the same order as Kubernetes. */
+/** Returns the warnings that Kubernetes also gives, in its order, followed by those specific to Trimast. */
 function warningsOf(meta: ObjectMeta | undefined, spec: PodSpec | undefined, place: Place): Warnings {
   if (!spec) return [];
   const containers = containersOf(spec, place.spec);

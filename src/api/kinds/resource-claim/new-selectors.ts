@@ -1,6 +1,6 @@
 /**
- * Rejects new device selectors that do not compile or are not boolean. Stored selectors are not checked again, so that
- * their object can always be updated, for example to remove its finalizers.
+ * Rejects new device selectors that do not compile or whose type is neither `bool` nor `dyn`. Stored selectors are not
+ * compiled again, so that an invalid one does not block updates of its object, such as removing a finalizer.
  */
 import { CelCompileError, celTypes } from '../../../lib/cel/index.ts';
 import { compileDeviceSelector } from '../../cel/device.ts';

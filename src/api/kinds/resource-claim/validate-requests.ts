@@ -23,7 +23,10 @@ const maxExpressionBytes = 10 * 1024;
 const maxParametersBytes = 10 * 1024;
 const modes = ['All', 'ExactCount'];
 
-/** Checks references to the requests of a claim: `request` or `request/subrequest`. */
+/**
+ * Returns validators for one reference, and for a list of distinct references, to the claim's requests. A reference is
+ * `request` or `request/subrequest`.
+ */
 export function requestNamesValidator(claim: DeviceClaim | undefined) {
   const names = new Set(
     (claim?.requests ?? []).flatMap(({ name, firstAvailable }) => [

@@ -1,4 +1,7 @@
-/** The status of a ResourceClaim: its allocation, its consumers, and what drivers report about its devices. */
+/**
+ * Validation and cleanup of a ResourceClaim's status: its allocation, its consumers, and what drivers report about its
+ * devices.
+ */
 import type { FieldError } from '../../definition.ts';
 import type { AllocatedDeviceStatus, NetworkDeviceData, ResourceClaim } from '../../generated/types/resource-v1.ts';
 import { formatAddress, parsePrefix } from '../../meta/address.ts';

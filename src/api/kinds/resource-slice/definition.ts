@@ -1,4 +1,4 @@
-/** resource.k8s.io/v1 ResourceSlice: devices that a driver offers. */
+/** resource.k8s.io/v1 ResourceSlice: devices that a driver offers, or counters that those devices share. */
 import type { ResourceSlice } from '../../generated/types/resource-v1.ts';
 import { timestampOf } from '../../meta/timestamp.ts';
 import { column } from '../../table/column.ts';

@@ -1,4 +1,4 @@
-/** Name rules that the kinds of resource.k8s.io share. */
+/** Validation helpers that the kinds of resource.k8s.io share, mainly for names, taints and binding conditions. */
 import type { FieldError } from '../../definition.ts';
 import type { DeviceTaint } from '../../generated/types/resource-v1.ts';
 import { fieldDuplicate, fieldInvalid, fieldRequired, fieldTooLong } from '../../meta/field-error.ts';

@@ -19,7 +19,7 @@ import {
 import { validateCapacity } from './validate-capacity.ts';
 
 const maxDevices = 128;
-/** The device limit of a slice whose devices have taints or consume counters. */
+/** The device limit of a slice in which at least one device has taints or consumes counters. */
 const maxComplexDevices = 64;
 const maxAttributesAndCapacities = 32;
 const maxAttributeBytes = 64;

@@ -15,7 +15,7 @@ const requiredKeys: Readonly<Record<string, readonly string[]>> = {
   'kubernetes.io/tls': ['tls.crt', 'tls.key'],
 };
 
-/** Keys whose values must be valid JSON, because nodes parse them. */
+/** The required keys whose values must also be valid JSON, because they are parsed as registry credentials. */
 const jsonKeys: readonly string[] = ['.dockercfg', '.dockerconfigjson'];
 
 export const secretStrategy = typedStrategy<Secret>({
@@ -68,7 +68,7 @@ function validateJson(field: string, base64: string): FieldError[] {
   }
 }
 
-/** Returns a warning if a TLS server could not load the certificate and key, which are given in base64. */
+/** Returns a warning if the certificate or key, both given in base64, cannot be parsed, or if they do not match. */
 function keyPairWarnings(...entries: [certificate: string, key: string]): string[] {
   const [certificate, key] = entries.map((entry) => Buffer.from(entry, 'base64').toString('utf8')) as [string, string];
   const wrong = [

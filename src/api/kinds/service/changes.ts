@@ -47,8 +47,8 @@ export function alignClusterIps(service: Service, old: Service | undefined): voi
 }
 
 /**
- * Drops the fields that the Service's new type does not use. A field that the client just changed is kept, so that
- * validation reports it.
+ * Drops the fields that no longer apply after an update, usually because the type changed. A field that the client
+ * changed in the same update is kept, so that validation can report it.
  */
 export function dropUnused(service: Service, old: Service): void {
   const { spec } = service;
@@ -79,7 +79,10 @@ export function dropUnused(service: Service, old: Service): void {
   }
 }
 
-/** Keeps the cluster IPs, IP family settings and node ports that the client omitted from the update. */
+/**
+ * Keeps the cluster IPs, IP family settings and node ports that the client omitted from the update, if the Service
+ * still uses them.
+ */
 export function keepGiven(service: Service, old: Service): void {
   const { spec } = service;
   const before = old.spec;

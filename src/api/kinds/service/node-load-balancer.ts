@@ -44,8 +44,8 @@ export function grantMessage({ ports, virtualAddress }: Grant): string {
 }
 
 /**
- * Returns the Service's grant: the granted ports that are still in its spec, and its virtual address. Returns undefined
- * if the nodes do not serve the Service.
+ * Returns the Service's grant: the granted ports that are still in its spec, and its virtual address, if any. Returns
+ * undefined unless the Service is a LoadBalancer whose grant condition is True.
  */
 export function grantOf({ spec, status }: Service): Grant | undefined {
   const condition = status?.conditions?.find(({ type }) => type === grantCondition);

@@ -69,9 +69,9 @@ export const statefulSetStrategy = typedStrategy<StatefulSet>({
 });
 
 /**
- * Defaults maxUnavailable to 1. When the field is set, a rollout also replaces pods that are already unavailable. A
- * stored StatefulSet gets the default only when its spec changes, so that upgrading Trimast does not resume a stuck
- * rollout.
+ * Defaults maxUnavailable to 1 if the strategy has a `rollingUpdate`. When the field is set, a rollout also replaces
+ * pods that are already unavailable. A stored StatefulSet gets the default only when its spec changes, so that
+ * upgrading Trimast does not resume a stuck rollout.
  */
 function setMaxUnavailable({ spec }: StatefulSet): void {
   const { type, rollingUpdate } = spec?.updateStrategy ?? {};

@@ -1,6 +1,6 @@
 /**
- * Runs an object through the same steps as the API server does for its kind: schema decoding, defaults, preparation and
- * validation.
+ * Test helpers that run an object through its kind's schema decoding, defaults, preparation and validation, without an
+ * API server or admission.
  */
 import type { ResourceDefinition, StrategyContext } from '../../definition.ts';
 import { validateObjectMeta } from '../../meta/object-meta.ts';
@@ -34,7 +34,7 @@ function decoded(definition: ResourceDefinition, object: KubernetesObject): Kube
   return definition.stored ? definition.stored.toStored(served) : served;
 }
 
-/** Returns the object as it would be stored, without validating it. */
+/** Returns a copy of the object after decoding, defaults and `prepareForCreate`, without validating it. */
 export function create(name: string, object: KubernetesObject): KubernetesObject {
   const definition = kind(name);
   const copy = decoded(definition, object);

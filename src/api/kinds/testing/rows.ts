@@ -1,4 +1,7 @@
-/** Test samples for each kind: a valid object, its defaults, invalid variants and immutable fields. */
+/**
+ * The samples for `table.test.ts`. Each row has a valid object of one kind, and may list its defaults, invalid variants
+ * and updates.
+ */
 
 export type Parts = Record<string, unknown>;
 
@@ -970,7 +973,7 @@ export const rows: readonly Row[] = [
     ],
     fixed: [[{ addressType: 'IPv6', endpoints: [] }, 'addressType']],
   },
-  // The following rows check the values that Kubernetes serializes for omitted fields.
+  // The next rows, up to the azureFile volume, check the values that Kubernetes serializes for omitted fields.
   {
     kind: 'PersistentVolumeClaim',
     valid: { spec: { ...claim, dataSource: { kind: 'PersistentVolumeClaim', name: 'a' } } },

@@ -1,4 +1,7 @@
-/** Warnings, worded as in Kubernetes, about deprecated or ineffective settings of volumes and claims. */
+/**
+ * Warnings about deprecated, ineffective or unsupported settings of volumes and claims. Those that Kubernetes also
+ * gives use its wording.
+ */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../generated/types/core-v1.ts';
 import { canonicalQuantity, milliValue, parseQuantity } from '../../meta/quantity.ts';
 import { unsupportedClaimFields, unsupportedVolumeFields } from '../../support/unsupported-fields.ts';
@@ -7,7 +10,7 @@ import { nodeTermWarnings } from '../node-label-warnings.ts';
 const classAnnotation = 'volume.beta.kubernetes.io/storage-class';
 const classMessage = 'deprecated since v1.8; use "storageClassName" attribute instead';
 
-/** Removed or disabled volume types, by field name. */
+/** Maps the field name of each removed or disabled volume type to its warning. */
 export const oldVolumes: Readonly<Record<string, string>> = {
   photonPersistentDisk: 'deprecated in v1.11, non-functional in v1.16+',
   gitRepo: 'deprecated in v1.11, and disabled by default in v1.33+',

@@ -173,7 +173,7 @@ export function validateServiceReference(
   return errors;
 }
 
-/** Validates the names of match conditions, and that their expressions compile to a boolean. */
+/** Validates the number and names of match conditions, and that their expressions compile to a boolean. */
 export function validateMatchConditions(
   conditions: readonly MatchCondition[] | undefined,
   field: string,

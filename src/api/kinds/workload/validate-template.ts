@@ -16,7 +16,10 @@ export function validateSelector(selector: LabelSelector | undefined, kind: stri
   return validateLabelSelector(selector, 'spec.selector');
 }
 
-/** Validates a template of long-running pods. `kind` appears in the error about activeDeadlineSeconds. */
+/**
+ * Validates a template of long-running pods, and that the selector matches its labels. `kind` appears in the error
+ * about activeDeadlineSeconds, and a ReplicationController gets different errors for a missing template or selector.
+ */
 export function validateTemplate(
   template: PodTemplateSpec | undefined,
   selector: LabelSelector | undefined,
@@ -48,7 +51,7 @@ export function validateTemplateLabels(
   field: string,
 ): FieldError[] {
   const labels = template.metadata?.labels ?? {};
-  // An absent selector matches nothing. (A ReplicationController's selector defaults to its template's labels.)
+  // An absent selector matches nothing.
   if (selector && selectorMatches(selector, labels)) return [];
   return [
     fieldInvalid(`${field}.metadata.labels`, template.metadata?.labels, '`selector` does not match template `labels`'),

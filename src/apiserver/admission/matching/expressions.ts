@@ -15,9 +15,9 @@ export interface ExpressionInput {
   readonly authorizer: Authorizer;
   /** The request's objects in the version `as`, if the caller converted them in advance. */
   readonly view?: View | undefined;
-  /** Undefined if the policy takes no parameters. */
+  /** The policy's parameter object. If it is null or undefined, expressions see null. */
   readonly params?: KubernetesObject | null | undefined;
-  /** Absent for cluster-scoped objects. */
+  /** Returns the request's Namespace. Set only for policies, and only if the object is namespaced. */
   readonly namespaceObject?: (() => KubernetesObject) | undefined;
 }
 

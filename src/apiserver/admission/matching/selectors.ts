@@ -53,7 +53,7 @@ function namespaceLabels(
   return where === undefined ? undefined : (namespaceOf(store, where).metadata?.labels ?? {});
 }
 
-/** @throws ApiError NotFound */
+/** @throws ApiError NotFound if the namespace does not exist */
 export function namespaceOf(store: Pick<ReadStore, 'get'>, name: string): KubernetesObject {
   const item = store.get(objectKey(resources.namespaces, undefined, name));
   if (!item) throw notFound(resources.namespaces, name);

@@ -12,7 +12,7 @@ export interface View {
   readonly oldObject: KubernetesObject | undefined;
 }
 
-/** @throws ApiError where a conversion fails */
+/** @throws ApiError if a conversion fails */
 export async function viewAs(request: AdmissionRequest, as: ResourceDefinition): Promise<View> {
   const { object, oldObject } = request;
   return { object: await shown(request, object, as), oldObject: await shown(request, oldObject, as) };

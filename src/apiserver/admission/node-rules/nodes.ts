@@ -1,6 +1,6 @@
 /**
- * A node may write only its own Node object, and may not change the taints and reserved labels with which
- * administrators control scheduling.
+ * A node may write only its own Node object. It may not set reserved labels or, once the Node exists, change its
+ * taints, because administrators control scheduling with them.
  */
 import type { Node } from '../../../api/generated/types/core-v1.ts';
 import { nodeMaySetLabel } from '../../../api/meta/node-labels.ts';

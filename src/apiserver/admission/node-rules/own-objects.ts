@@ -1,4 +1,7 @@
-/** Rules for objects that belong to one node. A node may write only the objects that carry its own name. */
+/**
+ * Rules for objects that belong to one node. A node's Lease, CSINode and ResourceSlices, and its signing requests to
+ * the kubelet signers, must name that node.
+ */
 import type { CertificateSigningRequest } from '../../../api/generated/types/certificates-v1.ts';
 import type { KubernetesObject } from '../../../api/types.ts';
 import { nodeLeaseNamespace } from '../../authorization/node-authorizer.ts';

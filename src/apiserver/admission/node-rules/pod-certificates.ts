@@ -52,10 +52,10 @@ export async function admitPodCertificateRequest(nodeRequest: NodeRequest): Prom
 }
 
 /**
- * Returns the stored object, which must have the given UID.
+ * Returns the stored object.
  *
- * @throws ApiError InternalError, as in Kubernetes. It is not Forbidden, because this replica may lag and the node
- * should retry.
+ * @throws ApiError InternalError, as in Kubernetes, if the object is missing or has another UID. It is not Forbidden,
+ * because this replica may lag and the node should retry.
  */
 function requireCurrent<T extends TypedObject>(
   store: NodeRequest['store'],

@@ -6,7 +6,10 @@ import { type NodeRequest, same } from './rule.ts';
 /** The maximum number of problems that agents keep in a LogPipeline's status. */
 const maxPipelineProblems = 20;
 
-/** In a PersistentVolumeClaim, a node may change only the status fields that report the progress of an expansion. */
+/**
+ * In a PersistentVolumeClaim, a node may change only the status fields that an expansion uses: the capacity, the
+ * conditions, and the allocated resources with their statuses.
+ */
 export function admitClaim({ request, node, refuse }: NodeRequest): void {
   if (request.subresource !== 'status') refuse('may only update PVC status');
   if (request.operation !== 'UPDATE') refuse(`unexpected operation "${request.operation}"`);

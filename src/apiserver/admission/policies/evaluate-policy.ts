@@ -26,8 +26,9 @@ export interface Verdict {
 const nothing: Verdict = { denials: [], failures: [], auditAnnotations: [] };
 
 /**
- * Evaluates the policy. Errors in expressions are not thrown: they appear in the verdict unless the failure policy is
- * Ignore.
+ * Evaluates the policy. Errors in conditions, validations and audit annotations are not thrown: they appear in the
+ * verdict unless the failure policy is Ignore. A failed messageExpression falls back to the rule's fixed or default
+ * message.
  */
 export async function evaluatePolicy(policy: CompiledPolicy, input: ExpressionInput): Promise<Verdict> {
   const fail = (message: string): Verdict =>

@@ -59,7 +59,7 @@ export class Evaluator {
   }
 
   /**
-   * Returns the expression's value or its error.
+   * Returns the expression's value or its error. A pending authorization check is rethrown.
    *
    * @throws CelBudgetError if the shared budget is exhausted
    */

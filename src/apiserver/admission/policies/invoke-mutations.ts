@@ -44,8 +44,9 @@ export interface Invocation {
 }
 
 /**
- * Applies the mutations, and returns the error messages of failed conditions and mutations. Successful mutations take
- * effect even if others fail.
+ * Applies the mutations if the match conditions hold and the invocation is due in this round. Returns the errors of
+ * conditions and mutations that could not be evaluated or applied. Successful mutations take effect even if others
+ * fail.
  */
 export async function invoke(
   options: MutatingPolicyOptions,

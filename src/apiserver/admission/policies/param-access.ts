@@ -36,7 +36,9 @@ export function paramAccess(options: PolicyOptions): AdmissionPlugin {
 /** The permission that the author needs. */
 interface Access {
   readonly field: string;
-  /** Undefined if the kind is unknown, which requires the permission on all kinds. */
+  /**
+   * Undefined if a binding's policy does not exist or has no paramKind. The permission is then required on all kinds.
+   */
   readonly kind: ParamKind | undefined;
   readonly verb: 'get' | 'list';
   readonly namespace: string | undefined;
@@ -78,7 +80,7 @@ function specOf(object: KubernetesObject | undefined): Spec {
   return (object?.spec ?? {}) as Spec;
 }
 
-/** @throws ApiError Invalid */
+/** @throws ApiError Invalid if the user lacks the permission */
 async function check(
   { registry, authorizer }: PolicyOptions,
   { definition, name, user }: AdmissionRequest,

@@ -8,7 +8,10 @@ import { decodeShared, recordOf } from '../../object-record.ts';
 import { fromStored } from '../../served-form.ts';
 import { objectsOf, type ReadStore } from '../stored-objects.ts';
 
-/** The binding is misconfigured and cannot be evaluated. */
+/**
+ * Thrown when a binding's parameters cannot be looked up, because it is misconfigured or a required parameter is
+ * missing.
+ */
 export class ConfigurationError extends Error {}
 
 /** The maximum number of parameters that one selector may match. */

@@ -63,8 +63,8 @@ export class PolicySet<P extends PolicySpec, B extends BindingSpec, C> {
   }
 
   /**
-   * Returns the policies whose rules match, ignoring selectors. The result is cached per kind, operation and
-   * subresource.
+   * Returns the bound policies whose rules match, ignoring selectors, resource names and exclusions. The result is
+   * cached per kind, operation and subresource.
    */
   for(registry: KindRegistry, scope: AdmissionScope): readonly BoundPolicy<P, B, C>[] {
     if (this.#all.length === 0) return this.#all;
@@ -144,7 +144,10 @@ export interface MatchedBinding<B> {
   readonly spec: B;
   /** The API version in which the policy sees objects. */
   readonly as: ResourceDefinition;
-  /** The policy is evaluated once per parameter. An error means that the binding is misconfigured. */
+  /**
+   * The policy is evaluated once per parameter. An error means that the binding is misconfigured or a required
+   * parameter is missing.
+   */
   readonly params: readonly (KubernetesObject | null)[] | ConfigurationError;
 }
 

@@ -1,7 +1,8 @@
 /**
- * Until every master serves Kubernetes 1.37, nothing is stored that an older master would drop, misread or not enforce.
- * New status fields are dropped, so that agents and controllers keep working. New boolean fields are dropped if they
- * are false. Any other new field, value or kind is rejected.
+ * Until every master serves Kubernetes 1.37, keeps writes from adding anything that an older master would drop, misread
+ * or not enforce. New status fields are dropped, so that agents and controllers keep working. New boolean fields are
+ * dropped if they are false. Any other new field is rejected, and so is a new value or kind unless the stored object
+ * already has it.
  */
 import type { ResourceDefinition } from '../../../api/definition.ts';
 import type { OptionalKinds } from '../../../api/registry.ts';

@@ -19,7 +19,7 @@ export type ConnectService = (
 ) => Promise<Duplex>;
 
 export interface ServiceEndpoint {
-  /** Identifies the backend. */
+  /** Identifies the backend, so that each backend gets its own connection pool. */
   readonly id: string;
   connect(signal?: AbortSignal): Promise<Duplex>;
 }
@@ -123,7 +123,9 @@ function placeOf({ url, service }: WebhookClientConfig): Place {
   return { host: parsed.hostname, port: Number(parsed.port || 443), path: cleanPath(parsed.pathname) };
 }
 
-/** Uses the wording of Go's network library, because users search for those messages. */
+/**
+ * Describes common connection errors in the wording of Go's network library, because users search for those messages.
+ */
 function reasonOf({ code, message }: NodeJS.ErrnoException, { host, port }: Place): string {
   const at = `${host}:${port}`;
   switch (code) {

@@ -61,7 +61,7 @@ export class HookSet {
       const { rules = [], matchPolicy } = hook.webhook;
       if (rules.some((rule) => ruleMatches(rule, scope))) return [{ hook, as: definition }];
       if (matchPolicy === 'Exact') return [];
-      // Earlier rules take precedence.
+      // Among the equivalent versions, use one that the earliest matching rule names.
       for (const rule of rules) {
         const as = others.find((other) => ruleMatches(rule, scope, other));
         if (as) return [{ hook, as }];

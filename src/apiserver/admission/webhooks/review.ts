@@ -21,7 +21,7 @@ export interface ReviewStatus {
 export interface ReviewAnswer {
   readonly allowed: boolean;
   readonly result: ReviewStatus | undefined;
-  /** Operations of a JSON patch. */
+  /** The operations of the JSON patch, or undefined if the response has none. */
   readonly patch: readonly unknown[] | undefined;
   readonly warnings: readonly string[];
   readonly auditAnnotations: Readonly<Record<string, string>>;
@@ -70,7 +70,10 @@ export function reviewRequest(
   };
 }
 
-/** Returns the object as it is served in the version `as`. */
+/**
+ * Returns the object as it is served in the version `as`, without calling a conversion webhook. A body of another kind,
+ * such as an Eviction, is returned unchanged.
+ */
 export function servedForm(
   { definition, kind }: AdmissionRequest,
   object: KubernetesObject | undefined,
@@ -94,7 +97,10 @@ function placeOf({ definition, name }: AdmissionRequest, namespace: string | und
   return namespace === undefined ? {} : { namespace };
 }
 
-/** Returns the request's CreateOptions, UpdateOptions, PatchOptions or DeleteOptions. */
+/**
+ * Returns the request's CreateOptions, UpdateOptions or DeleteOptions, or null for CONNECT. An update whose options
+ * include `force` gets PatchOptions.
+ */
 export function operationOptions({ operation, dryRun, options = {} }: AdmissionRequest): object | null {
   const meta = { apiVersion: 'meta.k8s.io/v1' };
   const dry = dryRun ? { dryRun: ['All'] } : {};
@@ -124,7 +130,7 @@ export function operationOptions({ operation, dryRun, options = {} }: AdmissionR
 /** A malformed response, which counts as a failed call. */
 export class InvalidReview extends Error {}
 
-/** @throws InvalidReview */
+/** @throws InvalidReview if the response is malformed or does not match the request */
 export function readReview(body: unknown, version: ReviewVersion, uid: string, mutating: boolean): ReviewAnswer {
   const review = isObject(body) ? body : {};
   const response = review.response;

@@ -1,7 +1,7 @@
 /**
  * Prevents privilege escalation. The author of a role must hold all its rules, or the verb `escalate` on it. The author
  * of a binding must hold all rules of the role, or the verb `bind` on it (Kubernetes, "Privilege escalation prevention
- * and bootstrapping").
+ * and bootstrapping"). Members of `system:masters` and updates that satisfy `onlyCleanUp` are exempt.
  */
 import type { ClusterRole, Role, RoleBinding } from '../../../api/generated/types/rbac-v1.ts';
 import type { KubernetesObject } from '../../../api/types.ts';
@@ -99,7 +99,10 @@ function may(
   }).allowed;
 }
 
-/** Whether the update changes only owner references and finalizers, as the garbage collector does. */
+/**
+ * Whether the request is an update that changes nothing but owner references, finalizers and managed fields, as the
+ * garbage collector's updates do.
+ */
 function onlyCleanUp({ operation, object, oldObject }: AdmissionRequest): boolean {
   if (operation !== 'UPDATE' || !object || !oldObject) return false;
   const rest = ({ metadata, ...others }: KubernetesObject) => {

@@ -49,7 +49,7 @@ export function uncovered(owned: readonly PolicyRule[], wanted: readonly PolicyR
   return wanted.flatMap(breakDown).filter((one) => !owned.some((rule) => covers(rule, one)));
 }
 
-/** Splits a rule into rules that each have one verb, group, resource and name, or one verb and URL. */
+/** Splits a rule into rules that each have one verb, group and resource and at most one name, or one verb and URL. */
 function breakDown(rule: PolicyRule): PolicyRule[] {
   const parts: PolicyRule[] = [];
   for (const verb of rule.verbs) {

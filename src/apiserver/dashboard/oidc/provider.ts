@@ -55,7 +55,10 @@ export class Provider {
     return address.href;
   }
 
-  /** @throws ApiError Unauthorized with the provider's error message */
+  /**
+   * @throws ApiError Unauthorized if the provider rejects the grant or returns no ID token, or ServiceUnavailable if
+   * the exchange fails in another way
+   */
   async tokensFor({ grant_type: grantType = '', ...grant }: Readonly<Record<string, string>>): Promise<GivenTokens> {
     const server = await this.#describe();
     const client = { client_id: this.clientId };

@@ -35,7 +35,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** Simulates a browser with a cookie jar at the provider's redirect address. */
+/** Simulates a browser that has its own cookie jar and has opened the dashboard at `host`. */
 function browser(host = 'localhost:6443') {
   const jar = new Map<string, string>();
   const ask = async (method: string, path: string, body?: object) => {

@@ -140,7 +140,10 @@ export class OidcSignIn {
     );
   }
 
-  /** Revokes the refresh token in this cluster and at the provider. Resolves to the header that clears its cookie. */
+  /**
+   * Invalidates the renewal cookie in this cluster, and asks the provider to revoke its refresh token. Resolves to the
+   * headers that clear the cookie, or to none if the request had no valid renewal cookie.
+   */
   async end(taken: TakenCookies): Promise<string[]> {
     const { sessions } = this.#options;
     const renewal = taken('renewal') as Renewal | undefined;

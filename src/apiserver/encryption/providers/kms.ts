@@ -22,8 +22,8 @@ import { encryptProblem, statusProblem } from './kms-replies.ts';
 const infoBytes = 32;
 const seedBytes = 32;
 /**
- * As in kube-apiserver, the plugin's status is rechecked after one minute, and writes fail after three minutes without
- * a response.
+ * The intervals are kube-apiserver's. If the last successful status check is a minute old, a write starts another in
+ * the background. If it is three minutes old, the write waits for the check and fails if the check fails.
  */
 const askAgainMs = 60_000;
 const maxSilenceMs = 3 * 60_000;
@@ -104,10 +104,8 @@ export class KmsCipher implements Cipher {
   }
 
   /**
-   * Sends the value's encrypted seed or key to the plugin for decryption. Returns undefined if the result is already
-   * cached.
-   *
-   * @throws Error if the plugin fails
+   * Sends the value's encrypted seed or key to the plugin for decryption, and caches the result. Returns undefined if
+   * it is already cached. The promise rejects if the plugin fails.
    */
   learn(value: Uint8Array): Promise<void> | undefined {
     const object = fromBinary(EncryptedObjectSchema, value);

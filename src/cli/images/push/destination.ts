@@ -5,7 +5,7 @@ import type { Destination } from './push-image.ts';
 
 /**
  * `name` is the user's input, with or without the registry's `host`. If it has no namespace, `namespace` is used.
- * @throws CliError
+ * @throws CliError if the name is invalid, has a digest or belongs to another registry
  */
 export function destinationOf(name: string, host: string, namespace: string): Destination {
   const path = name.startsWith(`${host}/`) ? name.slice(host.length + 1) : name;

@@ -17,7 +17,7 @@ export interface ImageSource {
   readonly images: readonly SourceImage[];
   /** Whether the source has the blob. An index often lists platforms whose images are absent. */
   has(digest: string): Promise<boolean>;
-  /** Reads a blob from byte `offset` on. @throws Error */
+  /** Reads a blob, starting at byte `offset`. */
   read(digest: string, offset: number): AsyncIterable<Uint8Array>;
   close(): Promise<void>;
 }

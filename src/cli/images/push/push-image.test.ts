@@ -1,4 +1,4 @@
-/** Pushes into a real registry with real nodes, through connections that break. */
+/** Pushes to an in-process registry and its blob servers, over connections that break. */
 import { createHash, randomBytes } from 'node:crypto';
 import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';

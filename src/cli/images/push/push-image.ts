@@ -29,7 +29,10 @@ export interface Destination {
   readonly tag: string;
 }
 
-/** Returns the digest that the tag then points to. @throws CliError */
+/**
+ * Returns the digest that the tag then points to.
+ * @throws CliError if, for example, the source lacks a blob or a manifest is too large
+ */
 export async function pushImage(
   source: ImageSource,
   target: Descriptor,

@@ -1,6 +1,7 @@
 /**
- * Pushes to the built-in registry with the credentials for the cluster's API. If a master fails, the upload resumes at
- * its last offset through another master. If the receiving node fails, the blob's upload restarts.
+ * Pushes to the built-in registry with the credentials for the cluster's API. After a broken connection, an upload
+ * resumes at its last offset, on whichever master then serves the API's address. If the receiving node fails, the
+ * blob's upload restarts.
  */
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
@@ -34,7 +35,10 @@ export interface PushedBlob {
 
 /** A transient error, after which a retry may succeed. */
 class TransientError extends Error {}
-/** The upload's node is gone, or its offset differs from the client's. */
+/**
+ * The registry no longer knows the upload, as after its node has failed, or expects another offset. The upload must
+ * restart.
+ */
 class LostUploadError extends TransientError {}
 
 export class RegistryClient {

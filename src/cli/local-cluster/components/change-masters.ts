@@ -1,6 +1,6 @@
 /**
- * Adds and removes masters of a running local cluster. A membership change that Raft refuses leaves processes and
- * configuration as they were.
+ * Adds and removes masters of a running local cluster. If Raft refuses a membership change at once, processes and
+ * `cluster.json` are left as they were.
  */
 import { existsSync } from 'node:fs';
 import { type Member as ClusterMember, Member_Role } from '../../../gen/trimast/cluster/v1/cluster_pb.ts';
@@ -141,8 +141,8 @@ async function waitForVoter(
 }
 
 /**
- * Writes the current masters into every member's configuration. A running member picks that up at once if it watches
- * the file, otherwise at its next start.
+ * Writes the current masters into the configurations of masters, agents and the load balancer. A running member picks
+ * that up at once if it watches the file, otherwise at its next start.
  */
 function rewriteConfigs(cluster: Cluster, paths: ClusterPaths): void {
   for (const member of cluster.members) if (member.kind !== 'containerd') writeConfig(cluster, member, paths);

@@ -5,8 +5,8 @@ import type { Cluster, Member } from '../topology.ts';
 import { writeConfig } from './ensure-member.ts';
 
 /**
- * Writes and validates the member's configuration as its next start would. @throws CliError if the member would reject
- * it
+ * Writes and validates the member's configuration as its next start would. Does nothing for containerd.
+ * @throws CliError if the member would reject it
  */
 export async function checkConfig(cluster: Cluster, member: Member, paths: ClusterPaths): Promise<void> {
   if (member.kind === 'containerd') return;

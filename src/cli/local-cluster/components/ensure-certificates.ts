@@ -1,6 +1,6 @@
 /**
- * Creates the CA, and certificates for every member and the administrator. Only those that are missing or about to
- * expire are issued.
+ * Creates a local cluster's CAs, the certificates of its members and clients, and the administrator's kubeconfig.
+ * Without `force`, existing certificates are kept unless they need renewal.
  */
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';

@@ -1,4 +1,4 @@
-/** Starts a member as a detached process in its network namespace, with its output going to its log. */
+/** Starts a member as a detached process, in its network namespace if it has one, with its output going to its log. */
 
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, statSync } from 'node:fs';

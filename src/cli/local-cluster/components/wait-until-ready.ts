@@ -15,8 +15,8 @@ import { memberFailure } from './member-failure.ts';
 
 const pollMs = 30;
 /**
- * The pause after a probe is this multiple of its duration, so that listing thousands of nodes does not slow their
- * startup.
+ * The pause after a probe is at least this multiple of its duration, so that listing thousands of nodes does not slow
+ * their startup.
  */
 const restFactor = 5;
 const timeoutMs = 60_000;

@@ -21,7 +21,7 @@ export interface Workload {
   readonly name: string;
   replicas: number;
   readonly spec: PodSpec;
-  /** If absent, the workload has no disruption budget. */
+  /** If undefined, the workload has no disruption budget. */
   readonly maxUnavailable?: number | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Lists attached volumes in each node's status, because a kubelet mounts no volume that is missing there. Trimast
- * agents read VolumeAttachments instead.
+ * Lists attached CSI volumes in each node's status, because a kubelet mounts no attachable volume that is missing
+ * there. Trimast agents read VolumeAttachments instead.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { AttachedVolume, Node, PersistentVolume } from '../../../api/generated/types/core-v1.ts';

@@ -1,6 +1,6 @@
 /**
- * Attaches and detaches volumes by calling their CSI driver, in place of the external-attacher sidecar. A
- * VolumeAttachment is removed only after its volume is detached.
+ * Attaches and detaches volumes by calling their CSI driver, in place of the external-attacher sidecar. If the driver
+ * has an attach operation, a finalizer keeps the VolumeAttachment until its volume is detached.
  */
 
 import type { PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
@@ -24,7 +24,10 @@ import { Errands } from '../drivers/errands.ts';
 import { capability } from '../provisioner/request.ts';
 
 const workers = 8;
-/** The recheck interval for a driver that has its own sidecar, which may be removed later. */
+/**
+ * The recheck interval for a driver whose volumes Trimast does not attach, such as one with its own sidecar, which may
+ * be removed later.
+ */
 const lookAgainMs = 60_000;
 /** Records the driver's ID for the node, so that the volume can be detached after the node is deleted. */
 const nodeIdAnnotation = 'csi.alpha.kubernetes.io/node-id';
@@ -85,8 +88,8 @@ class Attacher {
   }
 
   /**
-   * Attaches the volume. Returns false, without calling the driver, if the cached VolumeAttachment turns out to be
-   * stale.
+   * Attaches the volume. Returns false, without asking the driver to attach it, if the VolumeAttachment turns out to be
+   * gone or being deleted when its finalizer is added.
    */
   async #attach(attachment: VolumeAttachment, volume: PersistentVolume): Promise<boolean> {
     const { attacher: driver, nodeName } = attachment.spec;
@@ -125,8 +128,8 @@ class Attacher {
   }
 
   /**
-   * Detaches the volume and removes the finalizer. Returns false, without calling the driver, if the cached
-   * VolumeAttachment turns out to be stale.
+   * Detaches the volume, if its PersistentVolume exists and a node ID is recorded, and removes the finalizer. Returns
+   * false, without calling the driver, if the cached VolumeAttachment turns out to be stale.
    */
   async #detach(attachment: VolumeAttachment, cached: PersistentVolume | undefined): Promise<boolean> {
     const { attacher: driver, nodeName, source } = attachment.spec;
@@ -154,7 +157,8 @@ class Attacher {
   }
 
   /**
-   * Returns the nodes through which to call the driver: the target node first if it is ready, and unready nodes last.
+   * Returns the nodes through which to call the driver: those that can reach the volume, or else all of the driver's
+   * nodes. The target node comes first if it is among them and ready, and unready nodes come last.
    */
   #places(driver: string, nodeName: string, volume: PersistentVolume): DriverPlace[] {
     const able = this.#drivers.placesOf(volume);

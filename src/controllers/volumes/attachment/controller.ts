@@ -1,6 +1,7 @@
 /**
- * Creates a VolumeAttachment for each node that needs a CSI volume, and deletes it afterwards. The driver's own sidecar
- * or the built-in attacher (`attacher.ts`) then performs the attachment.
+ * Creates a VolumeAttachment for each node that needs a CSI volume, unless the CSIDriver sets `attachRequired: false`,
+ * and deletes it when it is no longer needed. The driver's own sidecar or the built-in attacher (`attacher.ts`)
+ * attaches and detaches the volume.
  */
 
 import type { Node, PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
@@ -116,8 +117,8 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
   }
 
   /**
-   * Re-reads the nodes before a detach. A node reports a volume in use before mounting it, and the cache may not show
-   * that yet.
+   * Returns the plan. If it detaches anything, it is computed again with those nodes re-read, because a node reports a
+   * volume in use before mounting it, and the cache may not show that yet.
    */
   async function confirmedPlan(volume: PersistentVolume, world: AttachmentWorld): Promise<AttachmentPlan> {
     const plan = planAttachments(volume, world);

@@ -1,5 +1,6 @@
 /**
- * Plans a volume's attachments: one for each node with a pod that mounts it, as far as its access modes allow. Pure.
+ * Plans a volume's attachments: one for each node with an unfinished pod that mounts it, as far as its access modes
+ * allow. Pure.
  */
 import type { Node, PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
@@ -12,7 +13,7 @@ export const forceAfterMs = 6 * 60_000;
 const outOfService = 'node.kubernetes.io/out-of-service';
 
 export interface AttachmentWorld {
-  /** The pods that name the volume's claim. */
+  /** The pods that name the volume's claim. Empty if the volume is not Bound or needs no attaching. */
   readonly pods: readonly Pod[];
   /** The VolumeAttachments of this volume. */
   readonly attachments: readonly VolumeAttachment[];
@@ -27,7 +28,9 @@ export interface AttachmentWorld {
 export interface AttachmentPlan {
   readonly attach: readonly VolumeAttachment[];
   readonly detach: readonly VolumeAttachment[];
-  /** Pods that must wait until another node releases the volume. */
+  /**
+   * Pods that must wait because the volume cannot be shared and is attached, or about to be attached, to another node.
+   */
   readonly blocked: readonly Pod[];
   /** Nodes to which the volume is attached although no pod there needs it. */
   readonly unwanted: readonly string[];
@@ -69,7 +72,7 @@ function detachWaitMs(volume: PersistentVolume, { spec }: VolumeAttachment, worl
   if (node.spec?.taints?.some(({ key }) => key === outOfService)) return 0;
   if (node.status?.volumesInUse?.includes(volumeInUse(volume.spec!.csi!))) {
     const isReady = node.status.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
-    // A ready node releases the volume itself, so the timeout runs only for an unready node.
+    // A ready node releases the volume itself, so the timeout forces a detach only from an unready node.
     return isReady ? forceAfterMs : leftMs;
   }
   // The node does not list the volume as in use. It would do so before mounting, so the volume is not mounted.

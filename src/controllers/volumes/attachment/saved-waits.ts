@@ -1,7 +1,7 @@
 /**
- * Tracks how long an unneeded attachment has waited for an unready node to release its volume. The wait is saved in an
- * annotation of the VolumeAttachment, so that the next leader continues from it. Time without a leader does not count.
- * Pure.
+ * Tracks how long an unneeded attachment has waited for an unready or deleted node to release its volume. The wait is
+ * saved in an annotation of the VolumeAttachment, so that the next leader continues from it. Time without a leader does
+ * not count. Pure.
  */
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import { forceAfterMs } from './plan.ts';

@@ -39,7 +39,7 @@ const storageClass = (name: string, parts: Partial<StorageClass> = {}): StorageC
   ...parts,
 });
 
-/** Returns the name of the bound volume, or else the planned action and event. */
+/** Returns the name of the volume to bind, the class to assign, or else the planned action and event. */
 function outcome(one: PersistentVolumeClaim, volumes: PersistentVolume[], world: Partial<ClaimWorld> = {}): string {
   const plan = planClaim(one, {
     volumes,

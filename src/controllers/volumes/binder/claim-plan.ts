@@ -1,4 +1,7 @@
-/** Decides whether a claim is bound, waits for a volume, or has lost its volume. Event texts match Kubernetes. Pure. */
+/**
+ * Decides whether a claim is bound, gets the default class, waits for a volume, or has lost its volume. Most event
+ * texts match Kubernetes. Pure.
+ */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../../api/generated/types/storage-v1.ts';
 import type { SelectableNode } from '../../../api/meta/node-selector.ts';
@@ -16,7 +19,10 @@ export type ClaimPlan =
   | { readonly do: 'bind'; readonly volume: PersistentVolume }
   /** Assign the default class, because the claim names none. */
   | { readonly do: 'take-class'; readonly name: string }
-  /** `provisioner` is the provisioner that should create a volume. `node` is the node selected for the claim's pod. */
+  /**
+   * `provisioner` is the provisioner that should create a volume, if any. `node` is the node selected for the claim's
+   * pod, for a `WaitForFirstConsumer` class.
+   */
   | {
       readonly do: 'wait';
       readonly event?: Told | undefined;
@@ -30,7 +36,7 @@ export interface ClaimWorld {
   readonly classes: readonly StorageClass[];
   /** The class for claims that name none. */
   readonly defaultClass: string | undefined;
-  /** Names of pods that mount the claim and have no node yet. */
+  /** The names of the unfinished pods that mount the claim and have no node yet. */
   readonly waitingPods: readonly string[];
   /**
    * The node of a pod that mounts the claim and is already bound to that node. No scheduler will select volumes for

@@ -1,7 +1,7 @@
 /**
- * Binds each PersistentVolumeClaim to a volume, and applies a volume's reclaim policy once its claim is gone. The
- * volume's `claimRef` is written first, so the next reconcile can complete an interrupted binding, and two claims never
- * get the same volume.
+ * Binds each PersistentVolumeClaim to a volume, and marks a volume Released or Failed, depending on its reclaim policy,
+ * once its claim is gone. The volume's `claimRef` is written first, so the next reconcile can complete an interrupted
+ * binding, and two claims never get the same volume.
  */
 import type { Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { StorageClass } from '../../../api/generated/types/storage-v1.ts';
@@ -170,8 +170,8 @@ class Binder {
   }
 
   /**
-   * Copies the node-loss annotation from the StorageClass to the volume, because its provisioner may not know that
-   * annotation.
+   * Copies the node-loss annotation from the StorageClass to a volume that is being bound and lacks it, because the
+   * volume's provisioner may not know that annotation.
    */
   #withNodeLoss(volume: PersistentVolume, claim: PersistentVolumeClaim): PersistentVolume {
     const word = this.#classes.get(volumeClass(volume))?.metadata?.annotations?.[nodeLossAnnotation];
@@ -211,8 +211,8 @@ class Binder {
   }
 
   /**
-   * Returns the claim whose UID is in the volume's `claimRef`. The cache may be stale, so the API server is consulted
-   * before a volume is released.
+   * Returns the claim whose UID is in the volume's `claimRef`, or undefined if there is none. The cache may be stale,
+   * so a missing claim is read from the API server, unless the volume is already Released or Failed.
    */
   async #claimOf({ spec, status }: PersistentVolume): Promise<PersistentVolumeClaim | undefined> {
     const { namespace, name = '', uid } = spec?.claimRef ?? {};

@@ -7,7 +7,7 @@ import { volumeAnnotations } from '../../../api/volume-binding/facts.ts';
 import type { Told } from './claim-plan.ts';
 
 export interface VolumePlan {
-  /** The phase that the volume should have. If absent, it keeps its current phase. */
+  /** The phase that the volume should have. If absent, the volume keeps its current phase. */
   readonly phase?: 'Available' | 'Bound' | 'Released' | 'Failed' | undefined;
   readonly event?: Told | undefined;
   /** The volume without its binding, to be written if its claim was bound to another volume. */
@@ -15,9 +15,9 @@ export interface VolumePlan {
 }
 
 /**
- * Plans a volume's phase. `claim` is the claim whose UID the volume names, or undefined if it no longer exists.
- * `isMounted` means that a ready node still uses the volume. Deletion of the data may start once a volume is Released,
- * so it is not released until the node stops using it.
+ * Plans a volume's phase. `claim` is the claim whose UID the volume names, or undefined if there is none. `isMounted`
+ * means that a ready node still uses the volume. Deletion of the data may start once a volume is Released, so a mounted
+ * volume whose claim is gone is not released yet.
  */
 export function planVolume(
   volume: PersistentVolume,
@@ -36,7 +36,7 @@ export function planVolume(
 }
 
 function reclaim(volume: PersistentVolume): VolumePlan {
-  // A failed volume stays Failed until an operator intervenes.
+  // A volume that is already Failed is not reclaimed again.
   if (volume.status?.phase === 'Failed') return {};
   const failed = (reason: string, message: string): VolumePlan => ({
     phase: 'Failed',

@@ -2,6 +2,8 @@
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 
 /**
+ * Calls a CSI method on `to.driver` through the agent of `to.node`.
+ *
  * @throws RpcError the driver's error
  * @throws ApiError `ServiceUnavailable` if the node's agent does not respond
  */

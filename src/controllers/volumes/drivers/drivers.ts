@@ -27,7 +27,10 @@ import { isReady } from './volumes-in-use.ts';
 
 export { ControllerCan, PluginCan };
 
-/** How long capabilities are cached. A driver upgrade may change them. */
+/**
+ * How long a driver's capabilities, and the decision that Trimast does the work of its sidecars, are cached. A driver
+ * upgrade may change both.
+ */
 const cacheMs = 30_000;
 
 export interface Abilities {
@@ -108,6 +111,7 @@ export class Drivers {
    * Calls the driver on each of `places` in turn, until one responds.
    *
    * @throws RpcError the driver's error
+   * @throws Error if `places` is empty, none of them responds, or leadership has ended
    */
   async ask<I extends DescMessage, O extends DescMessage>(
     driver: string,
@@ -134,7 +138,10 @@ export class Drivers {
     return this.#remembered(this.#known, driver, () => this.#askAbilities(driver));
   }
 
-  /** Whether Trimast, rather than a sidecar, does this work for the driver. */
+  /**
+   * Whether Trimast does this work for the driver. False if the driver has its own sidecar, is registered on no node,
+   * or offers no controller service.
+   */
   isOurs(driver: string, work: SidecarWork): Promise<boolean> {
     return this.#remembered(this.#ours, `${work} ${driver}`, async () => {
       if (this.places(driver).length === 0 || hasOwnSidecars(this.about(driver))) return false;
@@ -144,7 +151,9 @@ export class Drivers {
     });
   }
 
-  /** Returns a message if the driver has a sidecar for this work that is not running, otherwise undefined. */
+  /**
+   * Returns a message if the driver has a sidecar Lease for this work and no such Lease is held, otherwise undefined.
+   */
   async sidecarProblem(driver: string, work: SidecarWork): Promise<string | undefined> {
     const leases = await this.#sidecarLeases(driver, work);
     if (leases.length === 0 || leases.some((lease) => isHeld(lease, this.#context.clock.nowMs()))) return undefined;
@@ -203,8 +212,8 @@ export class Drivers {
 }
 
 /**
- * Returns the node's name if the list has exactly one node and a topology segment equals that name, which means that
- * the storage is on that node's disk.
+ * Returns the node's name if the list has exactly one node and a topology segment equals that name, which is taken to
+ * mean that the storage is on that node's disk.
  */
 export function nodeOfDisk([only, ...others]: readonly DriverPlace[]): string | undefined {
   const isAlone = only !== undefined && others.length === 0;

@@ -1,7 +1,7 @@
 /**
  * Runs errands: CSI driver calls made in the background for one object. A reconcile starts the errand, and the object
- * is requeued when it finishes. A hanging driver therefore blocks no other driver, and a driver that hangs on one node
- * is still called on the others.
+ * is requeued when it finishes. A hanging driver therefore blocks no other driver, and errands that name a node are not
+ * blocked by a driver that hangs on another node.
  */
 import type { TypedObject } from '../../../api/types.ts';
 import type { ReconcileResult } from '../../../client/work-queue.ts';
@@ -10,7 +10,10 @@ import type { ControlLoop } from '../../runtime/control-loop.ts';
 import { type DriverPlace, isAway } from './drivers.ts';
 import { Retries } from './retries.ts';
 
-/** The maximum number of concurrent background calls per driver and node. */
+/**
+ * The maximum number of concurrent errands per driver and node. A driver's errands that name no node share one such
+ * limit.
+ */
 const atOnce = 8;
 /** The maximum backoff for an unreachable driver or agent. Nothing signals its return, and retrying is cheap. */
 const awayMs = 10_000;
@@ -25,8 +28,8 @@ export interface Errand {
   readonly node?: string | undefined;
   readonly driver: string;
   /**
-   * Resolves with when to requeue the object. Undefined means immediately. `not yet` means that the work is unfinished
-   * and is retried with backoff.
+   * Does the work, and resolves with when to requeue the object. Undefined usually means immediately (see
+   * `repeatPauseMs`). `not yet` means that the work is unfinished and is retried with backoff.
    *
    * @throws Error which is passed to `failed`
    */
@@ -39,7 +42,8 @@ export class Errands {
   readonly #loop: Pick<ControlLoop<TypedObject>, 'context' | 'wake'>;
   readonly #turns = new KeyedSemaphore(atOnce);
   /**
-   * The running background calls, by object UID. The value says whether the object has changed since the call started.
+   * The errands that are running or waiting for their turn, by object UID. The value says whether the object was
+   * reconciled again meanwhile, and so may have changed.
    */
   readonly #underWay = new Map<string, boolean>();
   /** The cached object versions for which a background call has finished. */

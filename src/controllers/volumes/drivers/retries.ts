@@ -1,4 +1,4 @@
-/** Per-key exponential backoff for failed driver calls, which limits driver load and repeated events. */
+/** Per-key exponential backoff for failed or unfinished driver work, which limits driver load and repeated events. */
 import type { Clock } from '../../../lib/clock.ts';
 
 const firstMs = 1_000;

@@ -18,7 +18,9 @@ export function volumeExpanderController({ informers, recorderFor }: ControllerC
   return { run: async () => claims.addHandler({ add: report, update: report }) };
 }
 
-/** Returns the requested size, or undefined if the claim already has it or a resizer is working on it. */
+/**
+ * Returns the requested size, or undefined if the claim is not waiting to grow or a resizer has started on this size.
+ */
 function waitingFor(claim: PersistentVolumeClaim): string | undefined {
   if (!isToGrow(claim)) return undefined;
   const size = claimSize(claim);

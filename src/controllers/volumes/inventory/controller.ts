@@ -1,7 +1,7 @@
 /**
- * Compares each node's disks with the PersistentVolumes of the local driver, and reports the differences: orphaned
- * volumes on the CSINode, missing data on the PersistentVolume. It deletes nothing, and changes nothing for a node that
- * does not respond.
+ * Compares each node's disks with the PersistentVolumes of the local driver. It reports orphaned volumes on the CSINode
+ * and missing data on the PersistentVolume, and corrects the claim that a node has recorded for a volume. It deletes
+ * nothing, and changes nothing for a node that does not respond.
  */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { CSINode } from '../../../api/generated/types/storage-v1.ts';
@@ -138,9 +138,9 @@ class Inventory {
   }
 
   /**
-   * Queries the driver for this volume, because absence from a list is not proof.
+   * Asks the driver whether the volume's data or disk is missing, because absence from a list is not proof.
    *
-   * @throws Error if the driver does not respond
+   * @throws Error if the call fails in any other way
    */
   async #problemOf({ spec }: PersistentVolume, node: string): Promise<DataProblem | undefined> {
     try {

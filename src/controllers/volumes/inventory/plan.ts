@@ -4,8 +4,8 @@ import { isObjectName, localNodeOf, type OrphanedVolume, refersTo } from '../../
 import type { Volume } from '../../../gen/csi/v1/csi_pb.ts';
 
 /**
- * Keeps the annotation below the 256 KiB limit per object. Further orphans are listed once these are adopted or
- * deleted.
+ * The maximum number of orphans listed per node, which keeps the annotation below the 256 KiB limit per object. Further
+ * orphans are listed once these are adopted or deleted.
  */
 export const maxOrphans = 200;
 
@@ -26,7 +26,7 @@ export interface Inventory {
    */
   readonly before: readonly PersistentVolume[];
   readonly after: readonly PersistentVolume[];
-  /** Whether a volume of this name is being provisioned for a claim. */
+  /** Whether a volume of this name is being provisioned, moved or restored for a claim. */
   readonly isProvisioning: (name: string) => boolean;
 }
 

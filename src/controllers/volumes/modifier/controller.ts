@@ -19,7 +19,10 @@ import { Errands, onlyNodeOf } from '../drivers/errands.ts';
 import { isToModify, type ModifyState, modified, modifying } from './plan.ts';
 
 const workers = 4;
-/** The recheck interval for a driver that has its own sidecar, which may be removed later. */
+/**
+ * The recheck interval for a driver whose volumes Trimast does not modify, such as one with its own sidecar, which may
+ * be removed later.
+ */
 const lookAgainMs = 60_000;
 
 type Status = NonNullable<PersistentVolumeClaim['status']>;

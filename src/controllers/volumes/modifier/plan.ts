@@ -3,12 +3,18 @@ import type { PersistentVolumeClaim } from '../../../api/generated/types/core-v1
 
 type Status = NonNullable<PersistentVolumeClaim['status']>;
 
-/** `Pending`: the class cannot be used yet. `Infeasible`: the driver refuses its parameters. */
+/**
+ * The state of an unfinished modification. `Pending`: the class does not exist yet. `InProgress`: the change is being
+ * applied or retried. `Infeasible`: the driver refuses the class's parameters.
+ */
 export type ModifyState = 'Pending' | 'InProgress' | 'Infeasible';
 
 const ownConditions: ReadonlySet<string> = new Set(['ModifyingVolume', 'ModifyVolumeError']);
 
-/** Whether the claim names a different class than its volume has, or a modification is unfinished. */
+/**
+ * Whether the claim is bound and either names a class other than the current one in its status, or has an unfinished
+ * modification.
+ */
 export function isToModify({ spec, status }: PersistentVolumeClaim): boolean {
   if (status?.phase !== 'Bound') return false;
   const wanted = spec?.volumeAttributesClassName;

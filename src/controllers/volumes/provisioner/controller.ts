@@ -1,7 +1,7 @@
 /**
- * Provisions volumes for claims whose class names a CSI driver, and deletes them when they are released, in place of
- * the external-provisioner sidecar. A volume is named after its claim's UID, so the next reconcile can complete
- * interrupted provisioning without creating a duplicate.
+ * Provisions volumes for claims whose class names a CSI driver, and deletes them when they are released under the
+ * Delete policy, in place of the external-provisioner sidecar. A volume is named after its claim's UID, so the next
+ * reconcile can complete interrupted provisioning without creating a duplicate.
  */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { StorageClass, VolumeAttributesClass } from '../../../api/generated/types/storage-v1.ts';
@@ -42,8 +42,8 @@ const giveUpMs = 2 * 60_000;
 /** A prepared CreateVolume request for one location. */
 interface Order {
   /**
-   * The node whose local disk will hold the volume. It is recorded on the claim before the driver is called, because no
-   * other node would know the volume.
+   * The node whose local disk will hold the volume, or undefined for shared storage. It is recorded on the claim before
+   * the driver is called, because no other node would know the volume.
    */
   readonly node: string | undefined;
   /** Whether the volume is created from a snapshot or another volume. */
@@ -290,8 +290,8 @@ class Provisioner {
   }
 
   /**
-   * Adds the provisioning finalizer and the selected node. Returns false if the claim is gone, terminating or already
-   * bound.
+   * Adds the provisioning finalizer, and records `node`, if given, as the selected node. Returns false if the claim is
+   * gone, is terminating or already names a volume.
    */
   async #mark(asked: PersistentVolumeClaim, node: string | undefined): Promise<boolean> {
     const { selectedNode } = volumeAnnotations;
@@ -310,8 +310,9 @@ class Provisioner {
   }
 
   /**
-   * Removes the provisioning finalizer from a terminating or bound claim. If there is no PersistentVolume, it first
-   * repeats CreateVolume to learn the ID of a possibly leaked volume, and deletes that volume.
+   * Removes the provisioning finalizer from a claim that is terminating or names a volume. If the claim names none and
+   * no PersistentVolume was created for it, this first tries to delete a possibly leaked volume, repeating CreateVolume
+   * to learn its ID.
    */
   async #clear(claim: PersistentVolumeClaim, storageClass: StorageClass | undefined): Promise<undefined> {
     const name = volumeNameOf(claim);
@@ -386,7 +387,7 @@ class Provisioner {
   async #recordContentNode(claim: PersistentVolumeClaim, driver: string): Promise<void> {
     const content = await contentOf(claim, driver, this.#sources).catch((error: unknown) => {
       if (error instanceof ContentNotReady) this.#snapshotsToCome.follow();
-      // Other errors are reported when the volume is provisioned.
+      // Ignore the error here. It is reported if it recurs when the volume is provisioned.
       return undefined;
     });
     if (content?.node !== undefined) await this.#chooseAnotherNode(claim, content.node);
@@ -407,7 +408,7 @@ function isWaiting(claim: PersistentVolumeClaim): boolean {
   return isAsked && claim.metadata?.deletionTimestamp === undefined;
 }
 
-/** Whether the claim has a data source whose node has not been recorded yet. */
+/** Whether the claim still needs a volume and has a data source whose node has not been recorded. */
 function lacksContentNode(claim: PersistentVolumeClaim): boolean {
   const { metadata, spec } = claim;
   const isKnown = metadata?.annotations?.[volumeAnnotations.contentNode] !== undefined;

@@ -1,6 +1,7 @@
 /**
- * Deletes dynamically provisioned volumes through their driver once their claim is gone. The PersistentVolume remains
- * until the driver has deleted the data.
+ * Deletes dynamically provisioned volumes with the Delete reclaim policy through their driver once they are no longer
+ * bound. The PersistentVolume remains until the driver has deleted the data. Under other policies, only the
+ * provisioner's finalizer is removed from a terminating volume.
  */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
@@ -19,7 +20,10 @@ import { Errands, onlyNodeOf } from '../drivers/errands.ts';
 import { volumeFinalizer } from './request.ts';
 
 const workers = 8;
-/** The recheck interval for a driver that has its own sidecar, which may be removed later. */
+/**
+ * The recheck interval for a driver whose volumes Trimast does not delete, such as one with its own sidecar, which may
+ * be removed later.
+ */
 const lookAgainMs = 60_000;
 /** The retry delay after an unconfirmed deletion, which lets the cache or the binder catch up. */
 const unconfirmedRetryMs = 1_000;
@@ -62,7 +66,10 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
     { concerns: isEnding },
   );
 
-  /** Deletes the volume. Returns false if the API server does not confirm that its data should be deleted. */
+  /**
+   * Deletes the volume's data and then its PersistentVolume. Returns false, without calling the driver, if a fresh
+   * check does not confirm that the data should be deleted.
+   */
   async function remove(volume: PersistentVolume): Promise<boolean> {
     const { csi } = volume.spec!;
     const { annotations = {} } = volume.metadata!;
@@ -75,14 +82,14 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
     const { name = '', uid = '', deletionTimestamp } = volume.metadata!;
     if (!deletionTimestamp)
       await gone(client.delete(resources.persistentVolumes, { name }, { preconditions: { uid } }));
-    // Delay further reconciles until the cache shows the deletion, so that the driver is called only once.
+    // Delay further reconciles until the cache shows the deletion, so that a stale cache does not start it again.
     deletions.deleted(name, name, uid);
     return true;
   }
 
   /**
-   * Confirms the deletion with the API server. The cache may be stale, or a user may have rescued the volume while this
-   * call was queued behind a slow driver.
+   * Whether the volume is still unattached, unused by its claim and due for deletion, according to the API server and
+   * an up-to-date cache. A user may have rescued the volume while this call was queued behind a slow driver.
    */
   async function isSurelyUnwanted(volume: PersistentVolume): Promise<boolean> {
     await awaitCaches([attachments], volume);

@@ -17,7 +17,7 @@ import { nodeLossOf } from '../../../volume-lease/terms.ts';
 import type { DriverPlace } from '../drivers/drivers.ts';
 import type { VolumeContent } from './content.ts';
 
-/** Keeps a volume's object until the driver has deleted the volume. */
+/** Keeps a PersistentVolume with the Delete reclaim policy until the driver has deleted its data. */
 export const volumeFinalizer = 'external-provisioner.volume.kubernetes.io/finalizer';
 
 /** The prefix of StorageClass parameters that are not passed to the driver. */
@@ -157,7 +157,8 @@ export function withDefaultFsType(storageClass: StorageClass, { spec }: Persiste
 }
 
 /**
- * Returns the class's Secret reference for the operation `of`, with placeholders filled from the claim.
+ * Returns the class's Secret reference for the operation `of`, with placeholders filled from the claim, or undefined if
+ * the class has none.
  *
  * @throws Error for a placeholder that cannot be resolved
  */
@@ -179,8 +180,8 @@ export function secretRef(
 }
 
 /**
- * Returns the Secret reference for the operation `of`, or undefined if the parameters have none. `find` resolves each
- * `${placeholder}` in the Secret's name and namespace.
+ * Returns the Secret reference for the operation `of`, or undefined unless the parameters give both a name and a
+ * namespace. `find` resolves each `${placeholder}` in them.
  *
  * @throws Error for a placeholder that `find` cannot resolve
  */

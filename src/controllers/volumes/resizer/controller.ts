@@ -25,9 +25,12 @@ import { Errands, onlyNodeOf } from '../drivers/errands.ts';
 import { capability, sizeText } from '../provisioner/request.ts';
 
 const workers = 4;
-/** The recheck interval for a driver that has its own sidecar, which may be removed later. */
+/**
+ * The recheck interval for a driver whose volumes Trimast does not expand, such as one with its own sidecar, which may
+ * be removed later.
+ */
 const lookAgainMs = 60_000;
-/** The gRPC codes that a retry will not change: INVALID_ARGUMENT, NOT_FOUND and OUT_OF_RANGE. */
+/** The gRPC codes after which an expansion is not retried: INVALID_ARGUMENT, NOT_FOUND and OUT_OF_RANGE. */
 const infeasible: ReadonlySet<unknown> = new Set([3, 5, 11]);
 
 type Status = PersistentVolumeClaim['status'];

@@ -1,7 +1,8 @@
 /**
  * Binds VolumeSnapshots to VolumeSnapshotContents, in place of external-snapshotter's snapshot controller. It creates a
- * VolumeSnapshotContent for each new snapshot, copies that content's status to the snapshot, and uses finalizers to
- * keep claims, snapshots and contents while they are needed.
+ * VolumeSnapshotContent for each snapshot of a claim, or binds the pre-provisioned one that a snapshot names. It copies
+ * the content's status to the snapshot, and uses finalizers to keep claims, snapshots and contents while they are
+ * needed.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
@@ -41,7 +42,10 @@ import {
 } from './plan.ts';
 
 const workers = 4;
-/** The Lease of external-snapshotter's controller. While it is held, this controller does nothing. */
+/**
+ * The Lease of external-snapshotter's controller. This controller checks it periodically, and does nothing while it
+ * finds it held.
+ */
 const othersLease = 'snapshot-controller-leader';
 const lookAgainMs = 60_000;
 
@@ -109,7 +113,8 @@ class SnapshotController {
         ? this.#take(snapshot)
         : this.#adopt(snapshot));
     } catch (error) {
-      // A SnapshotProblem needs no retry: the change that resolves it requeues the snapshot.
+      // A SnapshotProblem is reported but not retried. A change to the snapshot, its claim, its content or a snapshot
+      // class requeues the snapshot.
       if (!(error instanceof SnapshotProblem)) throw error;
       const status = withError(snapshot.status, error.message, this.#context.clock.nowMs());
       if (status === snapshot.status) return undefined;
@@ -139,7 +144,7 @@ class SnapshotController {
       snapshotClass,
     );
     if (!prepared) return;
-    // Protect the claim only now that the snapshot has its finalizers, so that the snapshot cannot be removed without
+    // Protect the claim only after the snapshot has its finalizers, so that the snapshot cannot be removed without
     // releasing the claim.
     await this.#protectClaim(prepared);
     const made = newContent(prepared, snapshotClass, volume, nodeOfDisk(this.#drivers.placesOf(volume)));
@@ -212,7 +217,10 @@ class SnapshotController {
     await this.#loop.writeStatus(snapshot, status);
   }
 
-  /** Sets the finalizers and the class in one write. Returns undefined if the snapshot is gone. */
+  /**
+   * Adds the `wanted` finalizers and, if the snapshot names no class, sets the given class, in one write. Returns
+   * undefined if the snapshot is gone.
+   */
   async #prepare(
     snapshot: VolumeSnapshot,
     wanted: readonly string[],

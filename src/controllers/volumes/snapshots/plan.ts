@@ -1,6 +1,6 @@
 /**
- * Builds VolumeSnapshotContents and snapshot statuses. Names and messages match external-snapshotter, because other
- * tools rely on them. Pure.
+ * Builds VolumeSnapshotContents and snapshot statuses. Names and most messages match external-snapshotter, because
+ * other tools rely on them. Pure.
  */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import { timestampOf } from '../../../api/meta/timestamp.ts';
@@ -124,8 +124,8 @@ export function statusOf(
 }
 
 /**
- * Sets the error in a status. Returns `status` itself if the message is unchanged, so that each problem is written only
- * once.
+ * Sets the error in a status and marks it as not ready to use. Returns `status` itself if the message is unchanged, so
+ * that a persisting problem is written only once.
  */
 export function withError<S extends { error?: { message?: string; time?: string }; readyToUse?: boolean }>(
   status: S | undefined,

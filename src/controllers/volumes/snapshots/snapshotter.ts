@@ -33,7 +33,10 @@ import { driverParameters, filledSecretRef } from '../provisioner/request.ts';
 import { isReady, withError } from './plan.ts';
 
 const workers = 4;
-/** The recheck interval for a driver that has its own sidecar, which may be removed later. */
+/**
+ * The recheck interval for a driver whose snapshots Trimast does not handle, such as one with its own sidecar, which
+ * may be removed later.
+ */
 const lookAgainMs = 60_000;
 
 export function snapshotterController(context: ControllerContext, call: CallDriver): Runnable {
@@ -143,7 +146,10 @@ class Snapshotter {
     return snapshot;
   }
 
-  /** Looks up a pre-provisioned snapshot. */
+  /**
+   * Looks up a pre-provisioned snapshot, and labels the content with its node if it is on a node's disk. If the driver
+   * cannot list snapshots, the snapshot is assumed to exist and be ready.
+   */
   async #lookUp(content: VolumeSnapshotContent): Promise<Snapshot> {
     const { driver, source, volumeSnapshotClassName = '' } = content.spec;
     const snapshotId = source.snapshotHandle!;
@@ -172,8 +178,8 @@ class Snapshotter {
   }
 
   /**
-   * Deletes the snapshot if the policy says so, and removes the finalizer. Resolves with false if the deletion was not
-   * confirmed.
+   * Deletes the snapshot if the policy says so, and removes the finalizer. Resolves with false, without deleting the
+   * snapshot, if the content turns out to be gone or to have another policy.
    */
   async #remove(content: VolumeSnapshotContent): Promise<boolean> {
     const { driver, deletionPolicy } = content.spec;
@@ -204,7 +210,10 @@ class Snapshotter {
     return true;
   }
 
-  /** Returns the driver's nodes that can reach the snapshot. */
+  /**
+   * Returns the nodes through which to call the driver for the snapshot: the node in the content's label, or all of the
+   * driver's nodes if there is no such label.
+   */
   #placesOf({ metadata, spec }: VolumeSnapshotContent): DriverPlace[] {
     const owner = metadata?.labels?.[snapshotNodeLabel];
     const places = this.#drivers.places(spec.driver);
@@ -278,7 +287,7 @@ function isOpen(content: VolumeSnapshotContent): boolean {
   if (!isDeleting(content))
     return !isReady(content) || metadata?.annotations?.[snapshotAnnotations.beingCreated] !== undefined;
   if (!metadata?.finalizers?.includes(snapshotFinalizers.content)) return false;
-  // A VolumeSnapshotContent that was deleted manually is kept until its VolumeSnapshot is deleted too.
+  // A bound VolumeSnapshotContent that was deleted manually is kept until its VolumeSnapshot is deleted too.
   return !spec.volumeSnapshotRef.uid || metadata.annotations?.[snapshotAnnotations.beingDeleted] !== undefined;
 }
 

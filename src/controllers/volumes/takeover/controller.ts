@@ -45,7 +45,7 @@ class Takeover {
   readonly #attachments: Informer<VolumeAttachment>;
   /** By node: the revocation that this leader has observed, and when it first did. */
   readonly #known = new Map<string, { readonly epoch: string; readonly sinceMs: number }>();
-  /** The lost nodes for which the VolumeStays event has already been handled. */
+  /** The nodes with Ready=Unknown for which any VolumeStays events have already been recorded. */
   readonly #reported = new Set<string>();
 
   constructor(context: ControllerContext) {
@@ -128,8 +128,8 @@ class Takeover {
         return this.#write(node, { epoch: record.epoch, state: 'open' });
       case 'take':
         await Promise.all(step.pods.map(({ pod }) => this.#remove(pod)));
-        // Do not detach a volume that a pod without a lease also uses, because that pod is not stopped when the lease
-        // expires.
+        // Do not detach a volume that an unfinished pod without a lease also uses, because that pod is not stopped when
+        // the lease expires.
         await Promise.all(
           own
             .filter(({ spec }) => step.volumes.includes(spec.source.persistentVolumeName ?? ''))
@@ -149,8 +149,8 @@ class Takeover {
   }
 
   /**
-   * Returns how long this leader has known of the revocation, by its monotonic clock. Time waited by earlier leaders
-   * does not count.
+   * Returns how long this leader has known of the revocation, by its monotonic clock, or 0 if the lease is not revoked.
+   * Time waited by earlier leaders does not count. Records the VolumeMoves events when it first sees a revocation.
    */
   #knownForMs(node: Node, { epoch, state }: LeaseRecord, leased: readonly Leased[]): number {
     const name = keyOf(node);
@@ -177,7 +177,10 @@ class Takeover {
       this.#loop.recorder.record(about, 'Warning', 'VolumeMoves', message);
   }
 
-  /** Reports the volumes that stay on a lost node, once per loss. */
+  /**
+   * Reports the volumes that stay on a node with Ready=Unknown, once each time this leader sees the node enter that
+   * state.
+   */
   #reportStaying(node: Node, users: readonly Pod[]): void {
     const name = keyOf(node);
     if (!isSilent(node)) this.#reported.delete(name);

@@ -1,4 +1,7 @@
-/** Event messages about the volumes of an unresponsive node: what the cluster is waiting for, and until when. Pure. */
+/**
+ * Event messages about the volumes of a node that is unresponsive or whose volume lease was revoked: what the cluster
+ * is waiting for, and until when. Pure.
+ */
 
 const maxNamed = 3;
 

@@ -18,7 +18,10 @@ import { defaultLimits } from '../../../lib/lean-grpc/limits.ts';
 import { gatewayRoutes } from './gateway-routes.ts';
 
 const json = 'application/json';
-/** The size limit for a response, because a JSON response is built as one string and strings have a maximum length. */
+/**
+ * The size limit for one response message in its protobuf encoding, because its JSON is built as one string and strings
+ * have a maximum length.
+ */
 const maxAnswerBytes = 64 * 1024 * 1024;
 const prefixBytes = 5;
 
@@ -65,8 +68,8 @@ export async function handleGateway(options: GatewayOptions, exchange: HttpExcha
 }
 
 /**
- * Clients send 63-bit lease IDs as JSON numbers. They are kept as strings, which protobuf's JSON also accepts, to avoid
- * rounding.
+ * Keeps integers beyond 2^53, such as lease IDs, as strings to avoid rounding. Protobuf's JSON mapping accepts both
+ * forms.
  */
 function exactNumber(_name: string, value: unknown, context?: { readonly source?: string }): unknown {
   return typeof value === 'number' && Number.isInteger(value) && !Number.isSafeInteger(value)

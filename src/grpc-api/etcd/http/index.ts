@@ -1,4 +1,7 @@
-/** Plain HTTP on the etcd port. It accepts the same client certificates as gRPC. */
+/**
+ * Serves the non-gRPC HTTP requests on the etcd port: the JSON gateway and the health, version and metrics pages. It
+ * accepts the same client certificates as gRPC.
+ */
 import { type HttpExchange, type HttpHandler, respond } from '../../../lib/lean-grpc/index.ts';
 import type { Store } from '../../../store/types.ts';
 import type { MaintainedRaft } from '../maintenance-service.ts';

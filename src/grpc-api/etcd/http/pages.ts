@@ -50,7 +50,7 @@ export async function pageOf(
   }
 }
 
-/** Returns an empty string if the member is healthy. */
+/** Returns why the member is unhealthy, or an empty string if it is healthy. */
 async function problemOf(query: URLSearchParams, store: Store, raft: MaintainedRaft): Promise<string> {
   if (store.usage().alarm !== undefined && !query.getAll('exclude').includes('NOSPACE')) return 'ALARM NOSPACE';
   if (raft.leadership().leaderId === undefined) return 'RAFT NO LEADER';
@@ -63,7 +63,7 @@ async function problemOf(query: URLSearchParams, store: Store, raft: MaintainedR
   }
 }
 
-/** The etcd metrics that dashboards and alerts commonly use, and that have the same meaning here. */
+/** Returns a subset of etcd's metrics that dashboards and alerts commonly use, filled with the closest equivalents. */
 async function etcdMetrics(store: Store, raft: MaintainedRaft): Promise<string> {
   const status = await raft.status();
   const usage = store.usage();

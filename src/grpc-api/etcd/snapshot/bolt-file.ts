@@ -26,7 +26,7 @@ const firstContentPage = 3;
 /** Pages are joined into chunks of about this size. */
 const chunkBytes = 256 * 1024;
 
-/** Entries in the order of their keys. */
+/** A bbolt bucket to write. Its entries are accessed by index, and must be sorted by key. */
 export interface BoltBucket {
   readonly name: string;
   readonly count: number;
@@ -44,7 +44,7 @@ export interface BoltFile {
 
 interface PagePlan {
   readonly id: number;
-  /** The index of the page's first entry, or of its first child page. */
+  /** The index of the page's first entry, or for a branch page of its first child. `end` is exclusive. */
   readonly start: number;
   readonly end: number;
   readonly pages: number;

@@ -75,7 +75,7 @@ function keyBucket(unordered: readonly KeyValue[], revision: number): BoltBucket
   const places = new Uint32Array(items.length);
   for (let index = 1; index < items.length; index++)
     if (items[index]!.modRevision === items[index - 1]!.modRevision) places[index] = places[index - 1]! + 1;
-  // If the last write was a deletion, a tombstone preserves its revision.
+  // If no surviving key has the current revision, as after a deletion, a tombstone preserves that revision.
   const mark = revision > 1 && (items.at(-1)?.modRevision ?? 0) < revision;
   const writer = new ProtoWriter();
   return {

@@ -5,7 +5,10 @@ import { isOptional, sameType } from '../types.ts';
 import { ListValue, MapValue, OpaqueValue, sizeOf, type Value } from '../values.ts';
 import { exactly, multiply, patternFactor, plus, type Range, stringFactor, times } from './range.ts';
 
-/** The cost of reading an argument `passes` times. With `keepsSize`, the result has the argument's size. */
+/**
+ * The cost of reading the argument at index `argument`, `passes` times. With `keepsSize`, the result has that
+ * argument's size.
+ */
 export function traversal(argument: number, options: { passes?: number; keepsSize?: boolean } = {}): CallCost {
   const factor = (options.passes ?? 1) * stringFactor;
   return {
@@ -68,8 +71,8 @@ export const comparison: CallCost = {
 };
 
 /**
- * Like `comparison`, but library types such as addresses and quantities count as small. Kubernetes applies this only to
- * `==`, not to `!=`.
+ * Like `comparison`, but values of library types such as addresses and quantities count as small. Kubernetes applies
+ * this only to `==`, not to `!=`.
  */
 export const equality: CallCost = {
   estimate(args) {

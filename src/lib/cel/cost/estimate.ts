@@ -109,7 +109,10 @@ class Estimator {
     return plus(sum, best ?? nothing);
   }
 
-  /** Records the path of an index expression such as `a[0]`, and returns the element's size if it is known. */
+  /**
+   * Records the path of an index expression such as `a[0]`, and returns the element's size if it is known from a list
+   * or map literal.
+   */
   #indexed(call: Call, overload: Overload, [container]: readonly Expression[]): Range | undefined {
     if (overload.id !== 'index_list' && overload.id !== 'index_map') return undefined;
     const step = overload.id === 'index_list' ? '@items' : '@values';

@@ -1,4 +1,4 @@
-/** A lower and an upper bound. An unknown upper bound is infinity. */
+/** A lower and an upper bound of a cost or size. An unknown upper bound is infinity. */
 
 export interface Range {
   readonly min: number;
@@ -8,7 +8,7 @@ export interface Range {
 export const unknownRange: Range = { min: 0, max: Number.POSITIVE_INFINITY };
 export const nothing: Range = { min: 0, max: 0 };
 
-/** As in Kubernetes, a string costs 0.1 per character, and a pattern 0.25. */
+/** As in Kubernetes, reading a string costs 0.1 per character, and a regular expression counts 0.25 per character. */
 export const stringFactor = 0.1;
 export const patternFactor = 0.25;
 

@@ -1,8 +1,8 @@
 /** Formats numbers like Go. */
 
 /**
- * Returns the shortest string that parses to the same value. From 1e6 up and below 1e-4, it uses an exponent of at
- * least two digits.
+ * Returns the fewest digits that parse to the same value, like Go's `%g`. For magnitudes from 1e6 up and below 1e-4, it
+ * uses an exponent of at least two digits.
  */
 export function formatDouble(value: number): string {
   if (Number.isNaN(value)) return 'NaN';

@@ -8,7 +8,10 @@ const clause = /%(?:\.(\d+))?([a-zA-Z%])?/g;
 const maxPrecision = 100;
 const defaultPrecision = 6;
 
-/** @throws CelEvaluationError */
+/**
+ * @throws CelEvaluationError for a missing argument, an unknown verb, an excessive precision, or an argument of the
+ * wrong type
+ */
 export function formatText(format: string, args: ListValue): string {
   let next = 0;
   return format.replace(clause, (_all, precision: string | undefined, letter: string | undefined) => {

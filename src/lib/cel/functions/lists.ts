@@ -1,4 +1,4 @@
-/** The CEL list and set extensions, and the older Kubernetes list functions. */
+/** Functions of the CEL list and set extensions, and of the Kubernetes list library. */
 import { scan } from '../cost/costs.ts';
 import { CelEvaluationError } from '../errors.ts';
 import { type CallCost, fn, type Library, method, type Overload, sizeOr } from '../overload.ts';

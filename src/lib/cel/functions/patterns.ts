@@ -1,4 +1,4 @@
-/** Regular expressions in RE2 syntax, which always match in linear time. */
+/** Regular expressions in RE2 syntax, for which one search takes time linear in the length of the text. */
 import { RE2JS } from 're2js';
 import { CelEvaluationError } from '../errors.ts';
 

@@ -164,8 +164,8 @@ function joinBytes(a: Uint8Array, b: Uint8Array): Uint8Array {
 }
 
 /**
- * Concatenates lists. Set lists and map lists are merged instead: `b` adds missing items and replaces items with the
- * same key.
+ * Concatenates lists. If `a` has set or map semantics, they are merged instead: `b` adds missing items, and in a map
+ * list replaces items with the same key. A comprehension's accumulator is extended in place.
  */
 function addLists(a: ListValue, b: ListValue): ListValue {
   if (a instanceof ArrayList && a.growing) {
@@ -382,7 +382,9 @@ const conversions: readonly Overload[] = [
   fn('duration', 'int64_to_duration', 'int -> duration', (nanos: bigint) => new Duration(nanos)),
 ];
 
-/** A placeholder for the operators that the evaluator implements itself because they short-circuit. */
+/**
+ * A placeholder for the operators that the evaluator implements itself, because they short-circuit or absorb errors.
+ */
 function decided(): Value {
   throw new CelEvaluationError('no such overload');
 }

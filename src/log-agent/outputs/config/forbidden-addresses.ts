@@ -1,7 +1,7 @@
 /**
- * Agents use the host network, so a pipeline could target addresses that only the node should reach: its local services
- * and the cloud's link-local metadata service. Pipelines that non-administrators can write get this list as
- * `reach.forbidden`.
+ * Agents use the host network, so a pipeline could target addresses that only the node should reach, such as its
+ * loopback services and the cloud's metadata service. Pipelines that non-administrators can write get this list as
+ * `reach.forbidden`. It does not include the addresses of the node's other interfaces.
  */
 import { BlockList } from 'node:net';
 

@@ -1,4 +1,4 @@
-/** Parses the result of each event from a bulk response. Pure. */
+/** Finds the failed events in a bulk response, and builds the error that reports them. Pure. */
 import { OutputError } from '../output.ts';
 
 interface BulkAnswer {
@@ -22,12 +22,12 @@ const aboutEvent =
 export interface FailedItem {
   /** The event's index in the request. */
   readonly place: number;
-  /** Whether the event will never be accepted in this form. */
+  /** Whether the event itself caused the error, so that resending it unchanged is pointless. */
   readonly isPermanent: boolean;
   readonly reason: string;
 }
 
-/** @throws OutputError if the response cannot be parsed */
+/** @throws OutputError if the text is not a bulk response, or reports errors without one result for each event */
 export function failedItems(text: string, receiver: string, count: number): FailedItem[] {
   const { errors, items = [] } = read(text, receiver);
   if (errors === false) return [];
@@ -67,7 +67,7 @@ function read(text: string, receiver: string): BulkAnswer {
 }
 
 /**
- * Keeps an export of an earlier release working.
+ * The output does not call this. It is kept because an earlier release exported it.
  *
  * @throws OutputError unless all events were accepted
  */

@@ -38,7 +38,9 @@ export const elasticsearchFields = {
   },
 } satisfies FieldsOf<ElasticsearchConfig>;
 
-/** Rejects index names for which the server would refuse every event. */
+/**
+ * Reports an `index` that is empty or has a forbidden first character, for which the server would refuse every event.
+ */
 export function indexProblem({ index }: ElasticsearchConfig): string | undefined {
   return index !== undefined && /^(?:$|[-_+])/.test(index)
     ? 'index must not be empty or begin with "-", "_" or "+"'

@@ -1,6 +1,6 @@
 /**
- * Writes batches through the bulk API. Each event is created with its own ID, so a resent event gets status 409, which
- * counts as success. Data streams accept only such `create` operations.
+ * Writes batches through the bulk API. Each event is created with its own ID, so an event that the index already holds
+ * gets status 409, which counts as success. Data streams accept only such `create` operations.
  */
 import { createHash } from 'node:crypto';
 import type { LogRecord, LogSource } from '../../record.ts';
@@ -39,8 +39,8 @@ export class ElasticsearchOutput implements LogOutput {
   send(records: readonly LogRecord[], _batchId: string, signal: AbortSignal): Promise<void> {
     return sendInParts(records, async (part) => {
       let failed = await this.#create(part, signal);
-      // Resend rejected events with their fields as text. Programs that share an index may disagree about field types,
-      // and text always fits the mapping.
+      // Resend permanently rejected events with their fields as text. Programs that share an index may disagree about
+      // field types, and text avoids such conflicts.
       const mayFitAsText = ({ place, isPermanent }: FailedItem) =>
         isPermanent && Object.keys(part[place]!.fields).length > 0;
       const places = failed.filter(mayFitAsText).map(({ place }) => place);
@@ -88,7 +88,10 @@ function documentId(id: string): string {
   return JSON.stringify(isShort ? id : createHash('sha256').update(id).digest('base64url'));
 }
 
-/** Converts a name to a valid Elasticsearch index name. */
+/**
+ * Applies Elasticsearch's rules for the case, characters and length of an index name, except the rule for its first
+ * character.
+ */
 function indexName(name: string): string {
   return name
     .toLowerCase()

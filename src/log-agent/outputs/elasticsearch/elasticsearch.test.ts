@@ -9,7 +9,7 @@ import { ElasticsearchOutput } from './elasticsearch-output.ts';
 let receiver: HttpReceiver;
 let output: ElasticsearchOutput;
 const documents = new Map<string, { message: string }>();
-/** The statuses that the receiver returns for the next items. */
+/** The statuses that the receiver returns for the next items that are not duplicates. */
 let statuses: number[] = [];
 
 beforeEach(async () => {

@@ -1,4 +1,7 @@
-/** Keeps an event that an encoder cannot write from blocking its batch: the event is sent as plain text instead. */
+/**
+ * Keeps an event that an encoder cannot write from blocking its batch: the event is sent as plain text with the current
+ * time instead.
+ */
 import { inspect } from 'node:util';
 import type { LogRecord } from '../../record.ts';
 

@@ -1,7 +1,7 @@
 /**
- * The flat object form of an event, used for all receivers that have no schema of their own: `message`, `stream`,
- * `log_record_uid`, `kubernetes` (with the names that the Fluentd and Fluent Bit Kubernetes filters use), and the
- * event's own fields. Pure.
+ * The object form of an event for receivers that have no schema of their own. The event's own fields sit beside
+ * standard ones such as `message`, `stream`, `log_record_uid` and `kubernetes` (which uses the names of the Fluentd and
+ * Fluent Bit Kubernetes filters). Pure.
  */
 import type { FieldValue, LogRecord, LogSource } from '../../record.ts';
 

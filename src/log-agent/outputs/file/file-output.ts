@@ -65,7 +65,8 @@ export class FileOutput implements LogOutput {
 
   async #open(): Promise<FileHandle> {
     await mkdir(dirname(this.#path), { recursive: true, mode: 0o750 });
-    // The flags ensure that a symlink or FIFO at this path is refused.
+    // O_NOFOLLOW refuses a symlink at this path. O_NONBLOCK keeps a FIFO from blocking the call, so that the check
+    // below can refuse it.
     const file = await open(this.#path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0o640);
     try {
       const stats = await file.stat();

@@ -8,7 +8,7 @@ import { encodeSafely } from '../event/encode-safely.ts';
 import { idField, ownFields, sourceForm } from '../event/event-form.ts';
 
 const second = 1_000_000_000n;
-/** Times that the protocol cannot express are clamped. */
+/** The last second that the protocol can express. Later seconds are clamped to it. */
 const maxSeconds = 2 ** 32 - 1;
 
 /** The keys and values that nearly every event has, encoded once. */

@@ -1,6 +1,6 @@
 /**
- * One connection to a forward protocol receiver. It performs the handshake, and then sends chunks, each of which
- * completes when the receiver acknowledges its ID.
+ * One connection to a forward protocol receiver. It performs the handshake if a shared key is set, sends chunks, and
+ * matches acknowledgments to them by ID.
  */
 import type { Duplex } from 'node:stream';
 import { MsgpackFrames, MsgpackReader } from '../../../lib/msgpack/index.ts';

@@ -88,7 +88,7 @@ export class ForwardOutput implements LogOutput {
     this.#connection?.close(reason);
   }
 
-  /** Sends the chunks concurrently, and returns those that were not acknowledged. */
+  /** Sends the chunks concurrently, and returns those that failed, with the first one's error. */
   async #sendChunks(
     connection: ForwardConnection,
     chunks: readonly Chunk[],

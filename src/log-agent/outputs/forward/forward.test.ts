@@ -38,7 +38,7 @@ function output(servers: string[], config: Partial<ForwardConfig> = {}): Forward
   return one;
 }
 
-/** Returns the records as the receiver reports them, with the tag added. */
+/** Returns the records as the receiver reports them: with the tag, and without `attempt`. */
 const withTag = (records: LogRecord[]) =>
   records.map(({ source: { attempt: _, ...source }, ...record }) => {
     const { namespace, pod, container } = source;

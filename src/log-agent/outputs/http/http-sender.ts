@@ -12,7 +12,10 @@ import { retryAfterMs } from './retry-after.ts';
 
 const maxAnswerBytes = 64 << 20;
 const maxExcerptBytes = 300;
-/** The retry delay after errors that need an operator to fix credentials, permissions or the URL. */
+/**
+ * The retry delay after errors that suggest wrong credentials, permissions or a wrong URL, unless the response has
+ * `Retry-After`.
+ */
 const misconfiguredPauseMs = 30_000;
 const compress = promisify(gzip);
 const level = 1;
@@ -25,7 +28,7 @@ export interface HttpAnswer {
   readonly retryAfterMs: number | undefined;
 }
 
-/** Whether the status indicates success. The caller must still check the body. */
+/** Whether the status is one that log receivers use for success. The caller must still check the body. */
 export function isSuccess({ status }: HttpAnswer): boolean {
   return status === 200 || status === 201 || status === 202 || status === 204;
 }
@@ -36,7 +39,7 @@ export function excerptOf(body: Buffer): string {
 }
 
 export class HttpSender {
-  /** The protocol and origin, for error messages. */
+  /** The output's type and the URL's origin, such as `loki https://logs.example`, for error messages. */
   readonly receiver: string;
   readonly #url: URL;
   readonly #headers: Readonly<Record<string, string>>;
@@ -52,7 +55,7 @@ export class HttpSender {
   /**
    * Posts the body with gzip, and returns the response whatever its status.
    *
-   * @throws OutputError if there is no response
+   * @throws OutputError if there is no response, or its body cannot be read
    */
   async post(body: Uint8Array, contentType: string, signal: AbortSignal): Promise<HttpAnswer> {
     try {

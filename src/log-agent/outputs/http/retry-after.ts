@@ -1,4 +1,7 @@
-/** Parses the `Retry-After` header (RFC 9110, 10.2.3), seconds or a date, into milliseconds from now. Pure. */
+/**
+ * Parses the `Retry-After` header (RFC 9110, 10.2.3), seconds or a date, into a delay in milliseconds of at most one
+ * hour. Pure.
+ */
 const longestMs = 60 * 60_000;
 
 export function retryAfterMs(header: string | undefined, nowMs: number): number | undefined {

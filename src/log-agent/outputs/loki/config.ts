@@ -10,7 +10,10 @@ export interface LokiConfig extends HttpConfig {
 }
 
 export const lokiDefaults = {
-  /** The node label gives each agent its own streams, which keeps their events in order even after a Loki outage. */
+  /**
+   * The node label gives each agent its own streams, so that after an outage Loki does not reject one agent's backlog
+   * as too far behind another's.
+   */
   labels: { namespace: '{namespace}', container: '{container}', node: '{node}' },
   maxRequestBytes: 4_000_000,
 } as const;

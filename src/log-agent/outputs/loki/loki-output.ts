@@ -1,7 +1,4 @@
-/**
- * Pushes batches to Loki. Loki drops entries with the same time and text in the same stream, so resending causes no
- * duplicates.
- */
+/** Pushes batches to Loki. Loki deduplicates identical entries of a stream, so a batch can be resent safely. */
 import type { LogRecord } from '../../record.ts';
 import type { OutputContext } from '../context.ts';
 import { encodeSafely } from '../event/encode-safely.ts';

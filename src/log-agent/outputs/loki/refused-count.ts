@@ -14,8 +14,8 @@ export function isAboutEvents(said: string): boolean {
 }
 
 /**
- * Keeps an export of an earlier release working. Counts all events as refused if the count cannot be derived from the
- * response.
+ * Like `knownRefusedCount`, but counts all events if the response does not give the count. The output does not call
+ * this; it is kept because an earlier release exported it.
  */
 export function refusedCount(said: string, records: readonly LogRecord[]): number {
   return knownRefusedCount(said, records) ?? records.length;

@@ -1,11 +1,15 @@
-/** Interprets gRPC statuses as the OTLP specification requires: which may be retried, and when. Pure. */
+/**
+ * Interprets gRPC statuses and `google.rpc.Status` messages, such as the retry delay and the error text that they
+ * carry. Pure.
+ */
 import { grpcStatus, ProtoReader } from '../../../lib/lean-grpc/index.ts';
 
 const retryInfo = 'type.googleapis.com/google.rpc.RetryInfo';
 
 /**
- * `retryDelayMs` comes from the response's RetryInfo. RESOURCE_EXHAUSTED is retryable only with it, because it may
- * otherwise be a permanent quota.
+ * Whether the OTLP specification allows a retry. RESOURCE_EXHAUSTED needs `retryDelayMs`, from the response's
+ * RetryInfo, because it may otherwise be a permanent quota. The OTLP output does not call this, and retries more
+ * errors.
  */
 export function isRetryable(code: number, retryDelayMs: number | undefined): boolean {
   const { cancelled, deadlineExceeded, aborted, outOfRange, unavailable, dataLoss, resourceExhausted } = grpcStatus;
@@ -45,7 +49,8 @@ export function retryDelayMsOf(details: Uint8Array): number | undefined {
  * are returned unchanged.
  */
 export function messageOf(answer: Buffer): Buffer {
-  // A Status starts with the tag of its code or message field, which plain text never does.
+  // A Status normally starts with the tag of its code or message field. Both are control characters, which plain text
+  // does not start with.
   if (answer[0] !== 0x08 && answer[0] !== 0x12) return answer;
   try {
     const status = new ProtoReader(answer);

@@ -1,7 +1,7 @@
 import type { FieldsOf } from '../../../lib/config/fields.ts';
 import { type TlsConfig, tlsFields } from '../config/tls.ts';
 
-/** The output for S3-compatible storage: one gzipped object of JSON lines per batch. */
+/** The output for S3-compatible storage. Each batch normally becomes one gzipped object of JSON lines. */
 export interface S3Config {
   readonly type: 's3';
   readonly bucket: string;

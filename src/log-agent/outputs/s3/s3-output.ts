@@ -1,5 +1,6 @@
 /**
- * Writes each batch as an object. The name is derived from the batch, so a resent batch overwrites its own object:
+ * Writes each batch as an object, or as several if the server refuses it as too large. The name is derived from the
+ * batch, so a resent batch overwrites its own object:
  *
  *     PREFIX/2026/12/23/04/worker-1-042640-3f9a0c5d8b1c7f11.ndjson.gz
  *

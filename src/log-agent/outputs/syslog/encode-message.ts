@@ -14,7 +14,7 @@ import { Timestamps } from '../event/timestamps.ts';
 import { syslogSeverity } from './severity.ts';
 
 const nothing = '-';
-/** Each part of a split message carries at least this much text, however long its header is. */
+/** The lower bound for the size at which text is split, however long the header is. */
 const minPieceBytes = 256;
 
 export class MessageEncoder {

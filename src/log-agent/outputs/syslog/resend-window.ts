@@ -3,13 +3,11 @@
  * no acknowledgments, so that data is resent: a duplicate can be recognized by its ID, but a gap would go unnoticed.
  */
 
-/** Linux buffers at most 4 MiB at the sender and 6 MiB at the receiver. */
+/** By default, Linux buffers up to about 4 MiB at the sender and 6 MiB at the receiver. */
 const maxBytes = 10 << 20;
 /** TCP gives up on a silent server after about 15 minutes. */
 const maxAgeMs = 20 * 60_000;
-/**
- * After an orderly close the server has read everything that arrived, so only data that crossed its FIN may be lost.
- */
+/** After an orderly close, the server is assumed to have read everything except the data that crossed its FIN. */
 const crossingMs = 5_000;
 /** A message that makes the server disconnect must not be resent forever. */
 const maxResends = 3;

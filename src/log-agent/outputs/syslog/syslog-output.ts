@@ -1,6 +1,7 @@
 /**
  * Sends events to a syslog server. Syslog has no acknowledgments: a batch counts as sent when the kernel has accepted
- * it. When a connection ends, data that may have been in transit is sent again on the next connection.
+ * it. When a TCP or TLS connection breaks or the server closes it, data that may have been in transit is sent again on
+ * the next connection.
  */
 import { createSocket, type Socket, type SocketType } from 'node:dgram';
 import { isIPv6 } from 'node:net';

@@ -1,4 +1,4 @@
-/** One running instance of a DRA driver, over gRPC API v1 or v1beta1. */
+/** The agent's client for one running instance of a DRA driver, over gRPC API v1 or v1beta1. */
 import { status } from '@grpc/grpc-js';
 import { DRAPlugin } from '../../../gen/kubernetes/dra/v1/api_pb.ts';
 import { DRAPlugin as DRAPluginV1beta1 } from '../../../gen/kubernetes/dra/v1beta1/api_pb.ts';

@@ -22,7 +22,10 @@ export class Drivers {
   readonly #known = new Set<string>();
   /** The registered driver instances, oldest first. */
   #instances: Driver[] = [];
-  /** The functions that cancel the pending deletion of each driver's ResourceSlices, by driver name. */
+  /**
+   * The functions that cancel the deletion of a disconnected driver's ResourceSlices, by driver name. An entry can
+   * remain after the deletion, which keeps it from being repeated.
+   */
   readonly #cleanups = new Map<string, () => void>();
   readonly #options: ManagerOptions;
   readonly #save: () => Promise<void>;
@@ -42,7 +45,10 @@ export class Drivers {
     this.#planCleanups();
   }
 
-  /** Returns a function that deregisters the instance. @throws Error when the registration is refused */
+  /**
+   * Registers a driver instance, and returns a function that deregisters it. @throws Error when the instance is
+   * refused, does not respond, or cannot be saved in the checkpoint
+   */
   async register(name: string, services: readonly string[], socket: string): Promise<() => void> {
     if (!DRIVER_NAME.test(name))
       throw new Error(`"${name}" is not a valid driver name; expected a name such as gpu.example.com`);

@@ -18,7 +18,10 @@ interface Claim extends AllocatedClaim {
   devices?: readonly PreparedDevice[] | undefined;
 }
 
-/** Claim UIDs, keyed by the claim's name in the pod's `resourceClaims`. */
+/**
+ * Claim UIDs, keyed by the claim's name in the pod's `resourceClaims`, or by a reserved name for the claim for extended
+ * resources.
+ */
 type PodClaims = Readonly<Record<string, string>>;
 
 interface State {
@@ -83,7 +86,8 @@ export class DynamicResources {
     await this.#exclusively([...fetched.keys()], async () => {
       const claims = [...fetched.values()].map((claim) => this.#recordOf(claim));
       const due = claims.filter(({ uid }) => !this.#prepared.has(uid));
-      // Looks up the drivers before recording anything, so that a pod whose driver was never installed can be deleted.
+      // Looks up the drivers before recording anything, so that a pod whose driver was never installed holds no claim
+      // that would block its deletion.
       const batches = this.#byDriver(due);
       for (const claim of claims) this.#claims.set(claim.uid, claim);
       this.#pods.set(pod.metadata.uid, Object.fromEntries([...byLocalName].map(([name, { uid }]) => [name, uid])));

@@ -15,13 +15,13 @@ const EXTENDED = '(extended resources)';
 
 export interface AllocatedClaim extends ClaimRef {
   readonly drivers: readonly string[];
-  /** Changes when the claim is allocated other devices. */
+  /** The allocated requests and devices as one string, which is compared to detect a reallocation. */
   readonly allocation: string;
 }
 
 /** A container's use of a claim. */
 export interface ClaimUse {
-  /** The claim's name in the pod's `resourceClaims`. */
+  /** The claim's name in the pod's `resourceClaims`, or `EXTENDED`. */
   readonly localName: string;
   /** Undefined means all of the claim's requests. */
   readonly request: string | undefined;
@@ -29,7 +29,10 @@ export interface ClaimUse {
   readonly statusName: string;
 }
 
-/** Returns the pod's claims by local name. @throws Error when a claim is missing, or the pod may not use it */
+/**
+ * Returns the pod's claims by local name. @throws Error when a claim cannot be fetched, is not allocated, or may not be
+ * used by the pod
+ */
 export async function fetchClaims(pod: WantedPod, api: NodeApi): Promise<Map<string, AllocatedClaim>> {
   const { namespace, uid: podUid } = pod.metadata;
   let uses = deviceClaimsOf(pod);

@@ -5,7 +5,7 @@ export interface DeviceRequest {
   readonly count: number;
   /** True for an init container that is not a sidecar. Later containers can reuse its devices. */
   readonly runsToCompletion: boolean;
-  /** The devices that the container had before a reboot. It keeps them where possible. */
+  /** The devices that the container had earlier, for example before a reboot. It keeps them where possible. */
   readonly previous: readonly string[];
 }
 
@@ -16,8 +16,8 @@ export type Prefer = (available: string[], required: string[], count: number) =>
  * `requests` are in start order, and `free` are the healthy devices that no other pod holds. Containers that can run at
  * the same time never share a device, whatever the plugin prefers.
  *
- * @returns the IDs for each request
- * @throws Error when there are too few
+ * @returns the device IDs for each request
+ * @throws Error when too few devices are free, or `prefer` fails
  */
 export async function chooseDevices(
   requests: readonly DeviceRequest[],

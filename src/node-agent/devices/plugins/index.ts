@@ -85,7 +85,10 @@ export class DevicePlugins {
     return this.#pods;
   }
 
-  /** Returns a function that deregisters the plugin. @throws Error when the registration is refused */
+  /**
+   * Registers a plugin, and returns a function that deregisters it. @throws Error when the plugin is refused, does not
+   * respond, or cannot be saved in the checkpoint
+   */
   async register(resource: string, versions: readonly string[], socket: string): Promise<() => void> {
     if (!versions.includes(API_VERSION))
       throw new Error(

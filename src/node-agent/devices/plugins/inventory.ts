@@ -1,8 +1,7 @@
 /**
- * The resources of device plugins and their devices.
- *
- * A resource is never removed, because a pod that requests an unknown extended resource would be started without a
- * device.
+ * Tracks the extended resources that device plugins provide, and the devices of each.
+ *  A resource is never removed, because a pod that requests an unknown extended resource would be started without a
+ *  device.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../lib/clock.ts';

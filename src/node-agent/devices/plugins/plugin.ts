@@ -1,4 +1,7 @@
-/** One registered device plugin (API v1beta1): follows its device list, and calls it. */
+/**
+ * The agent's client for one registered device plugin (API v1beta1). It follows the plugin's device list and allocates
+ * its devices.
+ */
 import { DevicePlugin, type DevicePluginOptions } from '../../../gen/kubernetes/deviceplugin/v1beta1/api_pb.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { retryDelayMs } from '../../pod/back-off.ts';
@@ -46,7 +49,7 @@ export class Plugin {
     return this.#options.preStartRequired;
   }
 
-  /** Undefined if the plugin does not implement GetPreferredAllocation. */
+  /** Calls GetPreferredAllocation. Undefined if the plugin does not offer that method. */
   get prefer(): Prefer | undefined {
     if (!this.#options.getPreferredAllocationAvailable) return undefined;
     return async (availableDeviceIDs, mustIncludeDeviceIDs, allocationSize) => {

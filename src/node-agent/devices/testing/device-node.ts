@@ -24,7 +24,7 @@ export class DeviceNode {
   onChange: () => void = () => undefined;
   devices!: NodeDevices;
 
-  /** Starts or restarts the node's device manager. */
+  /** Starts or restarts `devices`. */
   async start(): Promise<void> {
     await this.devices?.stop();
     mkdirSync(this.folder.registrations, { recursive: true });

@@ -1,4 +1,4 @@
-/** A device plugin and a DRA driver on real sockets, for tests. */
+/** A fake device plugin and a fake DRA driver on real sockets, for tests. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
@@ -12,7 +12,7 @@ import type { KubeletFolder } from '../../volumes/kubelet-folder.ts';
 
 class FakeServer {
   readonly calls: string[] = [];
-  /** The error in the agent's last registration status; empty on success. */
+  /** The error in the agent's last registration status: empty on success, and undefined until a status arrives. */
   registrationError: string | undefined;
   protected readonly server = new grpc.Server();
   #path = '';
@@ -112,7 +112,7 @@ export const fakeDriverName = 'gpu.example.com';
 export class FakeDraDriver extends FakeServer {
   /** The error that the driver returns for every claim; empty means success. */
   error = '';
-  /** Set once the agent watches the health of devices. */
+  /** Sends a health report. Undefined until the agent watches the health of devices. */
   report: ((device: string, health: 0 | 1 | 2, message: string) => void) | undefined;
   readonly #version: string;
 

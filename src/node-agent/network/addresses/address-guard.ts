@@ -1,8 +1,8 @@
 /**
- * Ensures that two nodes never keep serving the same load balancer address. A node that takes over an address notifies
- * the previous holder until it responds, and announces the address on the link meanwhile. A node that sees another host
- * use its address queries other nodes and the masters for a newer assignment. Link traffic alone proves nothing,
- * because any host can forge it.
+ * Resolves conflicts in which two nodes serve the same load balancer address. A node that takes over an address
+ * notifies the previous holder until it responds, and announces the address on the link meanwhile. A node that sees
+ * another host use its address queries other nodes, and if necessary the masters, for a newer assignment. Link traffic
+ * alone proves nothing, because any host can forge it.
  */
 import type { Clock } from '../../../lib/clock.ts';
 import type { Logger } from '../../../lib/logger.ts';
@@ -22,8 +22,8 @@ const tellMs = 300;
  */
 const settleMs = 40;
 /**
- * The maximum number of addresses announced at once. Omitting the rest is safe, because a node that sees one conflict
- * checks all its addresses.
+ * The maximum number of addresses announced per round of notifications. Omitting the rest is safe, because a node that
+ * sees one conflict checks all its addresses.
  */
 const maxAnnounced = 256;
 const askLimitMs = 300;
@@ -49,8 +49,8 @@ const foreignMs = 2_000;
 /** DEFEND_INTERVAL of RFC 5227: an address is defended at most once in this time, to avoid an endless exchange. */
 const defendMs = 10_000;
 /**
- * An address that was released as a precaution is probed at this interval. It is reclaimed after `quietLooks` probes
- * without a conflict, or as soon as a node or master confirms the assignment.
+ * An address that was released as a precaution is probed at this interval. If it is still assigned to this node, it is
+ * reclaimed after `quietLooks` probes without a conflict, or as soon as a node or master responds.
  */
 const lookMs = 1_000;
 const quietLooks = 3;
@@ -81,7 +81,10 @@ interface Former {
 }
 
 interface Dispute {
-  /** When other nodes or a master first confirmed our assignment during this conflict. */
+  /**
+   * When this conflict was first resolved in this node's favor. Reset when the address is defended or the conflict
+   * pauses for `foreignMs`.
+   */
   oursSinceMs: number | undefined;
   heardMs: number;
   /** The conflict is not investigated again before this time. */
@@ -231,7 +234,8 @@ export class AddressGuard {
   }
 
   /**
-   * Queries other nodes and the masters. Returns whether any responded, and so would have reported a newer assignment.
+   * Queries other nodes, and also the masters if no node responds within `quickMs`. Returns whether any responded, and
+   * so would have reported a newer assignment.
    */
   async #queryNodesAndMasters(): Promise<boolean> {
     const { clock, book, askMasters } = this.#options;
@@ -278,7 +282,7 @@ export class AddressGuard {
     clock.setTimer(tellMs, () => !this.#stopped && voice.probe([address]));
   }
 
-  /** Exchanges claims with other nodes, and returns how many responded. */
+  /** Exchanges claims with a few other nodes, and returns how many responded. */
   async #queryNodes(addresses: readonly string[], onAnswer?: () => void): Promise<number> {
     const { book, ask } = this.#options;
     const claims = newestOf(book, addresses);

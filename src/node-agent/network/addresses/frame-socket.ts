@@ -8,7 +8,10 @@ import { etherTypes } from '../../../network/addresses/link-frames.ts';
 export interface FrameSocket {
   /** Best effort: a frame that cannot be sent is dropped. */
   send(frame: Buffer): void;
-  /** Returns the frames received since the last call, except those that this host sent. */
+  /**
+   * Returns up to `maxFrames` queued frames, each truncated to `maxFrameBytes`. Frames from the link's own MAC address
+   * are skipped.
+   */
   receive(): Buffer[];
   close(): void;
 }
@@ -37,7 +40,10 @@ const advertisementsOnly: readonly (readonly [number, number, number, number])[]
   [0x06, 0, 0, 0],
 ];
 
-/** Returns undefined if this Node.js version or this host cannot open packet sockets. */
+/**
+ * Returns undefined if this Node.js version or this host cannot open packet sockets, or the socket cannot be set up on
+ * the link.
+ */
 export function openFrameSocket(link: { ifindex: number; mac: string }, type: number): FrameSocket | undefined {
   let functions: ReturnType<typeof loadFunctions>;
   try {

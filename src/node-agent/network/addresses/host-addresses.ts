@@ -27,7 +27,10 @@ export function openHostAddresses(): HostAddresses {
   return { ...ipProgram, ...openRouteNetlink() };
 }
 
-/** The fallback through the `ip` program, for Node.js versions that cannot use netlink. */
+/**
+ * The implementation through the `ip` program. It always provides `present`, and also the other methods if netlink
+ * cannot be used.
+ */
 const ipProgram: HostAddresses = {
   async present() {
     interface Shown extends ShownLink {

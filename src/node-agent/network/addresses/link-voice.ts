@@ -58,7 +58,10 @@ export class LinkVoice {
     else if (!this.#cancelTimer) this.#listenLater();
   }
 
-  /** Returns the addresses that could not be announced, because there is no packet socket for them. */
+  /**
+   * Announces the addresses. Returns those that could not be announced, because they have no known link or no packet
+   * socket.
+   */
   announce(addresses: Iterable<string>): string[] {
     return this.#send(addresses, announcement);
   }

@@ -97,7 +97,7 @@ function containerUser({ uid, gid, supplementalGroups }: LinuxContainerUser) {
   return { uid: Number(uid), gid: Number(gid), supplementalGroups: supplementalGroups.map(Number) };
 }
 
-/** Returns the ID mapping, which is the same for users and groups. */
+/** Returns the user namespace's ID mapping, which is the same for users and groups. Empty without a user namespace. */
 function idMappings({ firstHostId }: NamespaceOptions) {
   return firstHostId === undefined ? [] : [{ hostId: firstHostId, containerId: 0, length: IDS_PER_POD }];
 }
@@ -216,7 +216,9 @@ export function containerConfig(
 /** Whether the host uses cgroup v2. */
 const hasUnifiedCgroups = existsSync('/sys/fs/cgroup/cgroup.controllers');
 
-/** Converts resources for updating a running container, where 0 means "unchanged" and -1 removes a limit. */
+/**
+ * Converts resources to CRI's form. A missing CPU or memory limit becomes -1, because in an update 0 means "unchanged".
+ */
 export function linuxResources(resources: ContainerResources) {
   return {
     cpuPeriod: BigInt(resources.cpuPeriodUs),

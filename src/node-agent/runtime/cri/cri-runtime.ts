@@ -1,4 +1,7 @@
-/** Implements the runtime interface over CRI v1 on containerd's Unix socket, with containerd's native event stream. */
+/**
+ * Implements the runtime interface over CRI v1 on containerd's Unix socket. Events and the cleanup of stray tasks and
+ * shims use containerd's native API.
+ */
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
 import {
@@ -38,7 +41,7 @@ import { endTask, strayTaskOf } from './stray-tasks.ts';
 import { watchContainerdEvents } from './watch-events.ts';
 
 const QUERY_TIMEOUT_MS = 10_000;
-/** The timeout of calls that change state, which may wait for the disk and for CNI. */
+/** The timeout of most calls that change sandboxes or containers, which may wait for the disk and for CNI. */
 const CHANGE_TIMEOUT_MS = 120_000;
 /** The runtime itself aborts a pull that makes no progress. A large image on a slow link may take hours. */
 const PULL_TIMEOUT_MS = 24 * 60 * 60_000;

@@ -1,7 +1,7 @@
 /**
- * Mounts an image read-only on the node, for image volumes. This works with any containerd version: the agent requests
- * a view of the image's top snapshot, and containerd returns its mounts. The view is removed at once, because the mount
- * needs only the image's layers, which exist as long as the image.
+ * Mounts an image read-only on the node, for image volumes. This needs no image volume support in containerd: the agent
+ * requests a view of the image's top snapshot, and containerd returns its mounts. The view is removed at once, because
+ * the mount needs only the image's layers, which exist as long as the image.
  */
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -16,7 +16,10 @@ const CALL_TIMEOUT_MS = 10_000;
 const DEFAULT_SNAPSHOTTER = 'overlayfs';
 const run = promisify(execFile);
 
-/** @throws Error when the image is missing or cannot be mounted */
+/**
+ * Mounts the image read-only at `target`.
+ * @throws Error when the image is missing or cannot be mounted
+ */
 export type MountImage = (image: string, target: string) => Promise<void>;
 
 export function createImageMounts(socket: string): MountImage {

@@ -19,7 +19,10 @@ export interface Shim {
   readonly id: string;
 }
 
-/** Returns the shim ID in a process's arguments, or undefined if it is not a shim of the containerd at this socket. */
+/**
+ * Returns the shim ID in a process's arguments, or undefined unless it is a shim in the CRI namespace of the containerd
+ * at this socket.
+ */
 export function shimId(args: readonly string[], socket: string): string | undefined {
   if (!args[0]?.includes('containerd-shim')) return undefined;
   const value = (flag: string) => args[args.indexOf(flag) + 1];

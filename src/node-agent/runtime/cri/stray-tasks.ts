@@ -9,8 +9,8 @@ import { Tasks } from '../../../gen/containerd/services/tasks/v1/tasks_pb.ts';
 import { containerdClient, grpcCode } from '../containerd-client.ts';
 
 /**
- * Returns the ID of the container whose task made a removal fail. Only the error text has it, because removing a
- * sandbox removes all its containers.
+ * Returns the ID of the container whose running task made a removal fail, or undefined for other errors. The ID is
+ * taken from the error text, because removing a sandbox removes all its containers.
  */
 export function strayTaskOf(error: unknown): string | undefined {
   return error instanceof Error ? /cannot delete running task ([0-9a-f]+)/.exec(error.message)?.[1] : undefined;

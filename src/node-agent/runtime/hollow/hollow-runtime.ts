@@ -1,8 +1,8 @@
 /**
  * A runtime without processes, for scale tests and for hosts that cannot run containers. Pods get IPs from the node's
- * pod CIDR, and are reported as running after roughly the delays measured for containerd. A container whose whole
- * command is `sleep SECONDS`, `true` or `false` exits as that program would, so that Jobs make progress. All others run
- * until they are stopped.
+ * pod CIDR, and are reported as running after roughly the delays measured for containerd. Init containers other than
+ * sidecars succeed at once. Any other container runs until it is stopped, unless its command is `sleep SECONDS`, `true`
+ * or `false`: it then exits as that program would, so that Jobs make progress.
  */
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '../../../lib/clock.ts';
@@ -43,7 +43,7 @@ interface HollowSandbox {
 }
 
 export interface HollowRuntime extends Runtime {
-  /** Sets the range for pod IPs. Pods can start only after this call. */
+  /** Sets the IPv4 range for pod IPs. Pods without `hostNetwork` can start only after this call. */
   setPodCidr(podCidr: string): void;
 }
 
@@ -179,7 +179,7 @@ class InMemoryRuntime implements HollowRuntime {
     const isInit = container.annotations[KIND_ANNOTATION] === 'init';
     const nowMs = this.#clock.nowMs();
     const started: RuntimeContainer = { ...container, state: 'running', startedAtMs: nowMs };
-    // Init containers complete at once; otherwise they would run forever and block their pod.
+    // Init containers other than sidecars complete at once; otherwise they would run forever and block their pod.
     this.#put(isInit ? { ...started, state: 'exited', finishedAtMs: nowMs, reason: 'Completed' } : started);
     const ending = this.#endings.get(id);
     this.#endings.delete(id);
@@ -234,7 +234,7 @@ class InMemoryRuntime implements HollowRuntime {
     return undefined;
   }
 
-  /** Reports only the exits that no worker requested. */
+  /** Reports only the exits of simulated `sleep`, `true` and `false` commands. */
   watch(onEvent: (event: RuntimeEvent) => void, signal: AbortSignal): void {
     this.#watchers.add(onEvent);
     signal.addEventListener('abort', () => this.#watchers.delete(onEvent), { once: true });
@@ -293,7 +293,7 @@ class InMemoryRuntime implements HollowRuntime {
   }
 }
 
-/** Returns undefined for a command that runs until it is stopped. */
+/** Returns when and how the command exits, or undefined if it runs until it is stopped. */
 function endingOf(command: readonly string[]): Ending | undefined {
   const [program, argument = '', ...more] = command;
   if (program === 'true' || program === 'false') return { afterMs: 0, exitCode: program === 'true' ? 0 : 1 };

@@ -39,8 +39,8 @@ export async function copyLog(handle: FileHandle, output: Writable): Promise<voi
 }
 
 /**
- * Returns a directory listing as HTML with one link per entry, as kubelet's file server does. `base` is prepended to
- * each link.
+ * Returns a directory listing as HTML with one link per entry, up to `MAX_LISTED_ENTRIES`. `base` is prepended to each
+ * link.
  */
 export async function listLogs(handle: FileHandle, base: string): Promise<string> {
   const lines: string[] = [];

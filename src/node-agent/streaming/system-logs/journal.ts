@@ -20,8 +20,8 @@ export async function journalUnits(journalctl: string): Promise<ReadonlySet<stri
 }
 
 /**
- * Copies journal entries without ending `output`. The HTTP status has already been sent, so errors and truncation are
- * reported in the last line.
+ * Copies journal entries without ending `output`. The HTTP status may already have been sent, so errors and truncation
+ * are reported at the end of the output.
  */
 export async function copyJournal(journalctl: string, args: readonly string[], output: Writable): Promise<void> {
   const child = spawn(journalctl, ['--utc', '--no-pager', '--output=short-precise', ...args], {

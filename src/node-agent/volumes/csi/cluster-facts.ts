@@ -1,6 +1,6 @@
 /**
- * Fetches the API objects and tokens that a node needs to mount a CSI volume. The node authorizer allows only those
- * that the node's own pods refer to.
+ * A node's API calls for CSI volumes: reads CSIDrivers, attachments and Secrets, requests service account tokens, and
+ * records expansions in claims.
  */
 import type { CSIPersistentVolumeSource, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { CSIDriver, VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
@@ -95,7 +95,10 @@ export class ClusterFacts {
     await api.update(resources.persistentVolumeClaims, { ...claim, status: grown(claim.status, size) }, 'status');
   }
 
-  /** @throws Error when the Secret is missing, or the node may not read it */
+  /**
+   * Returns the Secret's data, or an empty object if no Secret is named. @throws Error if it cannot be read, for
+   * example because it is missing
+   */
   async secret(secret: SecretName = {}): Promise<Texts> {
     return secret.name ? readVolumeSecret((await this.#access()).api, secret) : {};
   }

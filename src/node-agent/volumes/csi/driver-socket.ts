@@ -7,7 +7,10 @@ import { Identity } from '../../../gen/csi/v1/csi_pb.ts';
 import { asRpcError, RpcError } from '../../../lib/grpc/rpc-error.ts';
 import { GrpcClient } from '../../../lib/grpc/service.ts';
 
-/** The same timeout as in kubelet, because creating a file system on a large disk is slow. */
+/**
+ * The default timeout of a call, the same as in kubelet. It is long because creating a file system on a large disk is
+ * slow.
+ */
 export const CALL_TIMEOUT_MS = 120_000;
 const MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
 /** Matches the gRPC client's own texts for a failed socket. A driver's error may also mention a connection. */

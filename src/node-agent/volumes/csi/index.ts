@@ -51,11 +51,14 @@ export interface CsiOptions {
   readonly mounter: Mounter;
   /** Resolves once the node agent has started. */
   readonly cluster: () => Promise<ClusterAccess>;
-  /** Called with the node's `volumesInUse` whenever it changes. Resolves once a master has stored it. */
+  /** Called with the node's `volumesInUse` whenever it may have changed. Resolves once a master has stored it. */
   readonly onVolumesInUse: (names: readonly string[]) => Promise<void>;
   /** Called when the pod's volumes need a refresh. */
   readonly onDue?: (podUid: string) => void;
-  /** Records a warning on the pod, such as for an unhealthy volume. It is repeated while the problem lasts. */
+  /**
+   * Records a warning on the pod, such as for a slow mount or an unhealthy volume. A health warning is repeated at each
+   * check while the problem lasts.
+   */
   readonly onProblem?: (podUid: string, reason: string, message: string) => void;
   /** Absent if SELinux is disabled. */
   readonly seLinux?: SeLinux | undefined;
@@ -146,7 +149,9 @@ export class CsiVolumes {
     return driver;
   }
 
-  /** Creates the pod's directory below `/var/lib/kubelet/pods`. It is removed when the pod's volumes are released. */
+  /**
+   * Creates the pod's directory in the kubelet directory. It is removed, if empty, when the pod's volumes are released.
+   */
   addPod(podUid: string): Promise<void> {
     return this.#published.addPod(podUid);
   }
@@ -252,8 +257,8 @@ export class CsiVolumes {
           bytes: unitValue(size),
           secrets: await this.#facts.secret(spec.csi?.nodeExpandSecretRef),
         });
-        // Updates the claim only if the driver has expanded the file system. Otherwise the claim keeps saying that a
-        // pod restart is needed, and this pod runs with the old size.
+        // Leaves the claim unchanged if the driver cannot expand a volume that is in use. The claim then keeps saying
+        // that a pod restart is needed, and this pod runs with the old size.
         if (hasGrown) await this.#facts.hasGrown(claim, size);
       },
       release: (podUid) => this.#release(podUid),

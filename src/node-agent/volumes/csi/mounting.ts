@@ -63,7 +63,11 @@ export class Mounting {
     this.#mounter = mounter;
   }
 
-  /** Publishes the volume, runs `prepare` on it, and resolves with the target path. @throws RpcError from the driver */
+  /**
+   * Stages the volume if needed, publishes it, runs `prepare` on it, and resolves with the target path. @throws
+   * RpcError from the driver, or Error, for example if the volume conflicts with another pod's use of it or the lease
+   * is missing
+   */
   publish(request: PublishRequest, prepare: (target: string, isShared: boolean) => Promise<void>): Promise<string> {
     const { volume } = request;
     return this.#turns.run(keyOf(volume), async () => {
@@ -100,7 +104,7 @@ export class Mounting {
 
   /**
    * Expands the file system after the volume has grown. Returns false if the driver cannot do that while the volume is
-   * in use.
+   * in use, and true otherwise, also if the driver has no node expansion.
    * @throws RpcError from the driver
    */
   grow({ volume, driver, capability, bytes, secrets }: GrowRequest): Promise<boolean> {

@@ -1,4 +1,7 @@
-/** Computes how a node's CSI drivers are published: its CSINode, and the Node's topology labels. Pure. */
+/**
+ * Computes how a node's CSI drivers are published: its CSINode, and the Node's topology labels and node ID annotation.
+ * Pure.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { Node } from '../../../api/generated/types/core-v1.ts';
 import type { CSINode, CSINodeDriver } from '../../../api/generated/types/storage-v1.ts';

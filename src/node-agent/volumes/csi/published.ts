@@ -112,7 +112,7 @@ export class PublishedVolumes {
     (await this.#all()).delete(keyOf(one));
   }
 
-  /** Returns the target path, which the driver creates. Its parent directory exists. */
+  /** Returns the target path, which the driver creates. {@link add} creates its parent directory. */
   targetOf(one: Published): string {
     return join(this.#placeOf(one), one.isDevice ? 'device' : 'mount');
   }

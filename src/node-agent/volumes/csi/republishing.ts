@@ -4,7 +4,6 @@
  */
 import type { Clock } from '../../../lib/clock.ts';
 
-/** The republishing interval. */
 export const REPUBLISH_MS = 90_000;
 
 interface Next {

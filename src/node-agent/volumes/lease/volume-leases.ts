@@ -1,7 +1,7 @@
 /**
- * Enforces the node's volume lease (src/volume-lease) on pods whose volumes can all fail over when the node is lost.
- * Such pods start only while a master grants the lease, and stop before it expires. The state is written to disk before
- * anything is mounted, for the next agent process and for the watchdog.
+ * Enforces the node's volume lease (src/volume-lease) on pods that have claims, all of which can fail over when the
+ * node is lost. Such pods start only while a master grants the lease, and stop before it expires. The state is written
+ * to disk before anything is mounted, for the next agent process and for the watchdog.
  */
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
@@ -272,7 +272,10 @@ function mountsLine(folder: string): string {
   return `mounts ${folder.replace(/[ \t\n]/g, (found) => `\\0${found.charCodeAt(0).toString(8).padStart(2, '0')}`)}`;
 }
 
-/** Whether all the pod's claims can fail over. If one cannot, the pod cannot move anyway, so it needs no lease. */
+/**
+ * Whether the pod has claims, and all of them can fail over. If one cannot, the pod cannot move anyway, so it needs no
+ * lease.
+ */
 function canAllMove(pod: WantedPod, objects: PodObjects): boolean {
   const claims = (pod.spec.volumes ?? []).flatMap((volume) => claimNameOf(pod.metadata.name, volume) ?? []);
   return (

@@ -38,7 +38,7 @@ export interface ProjectionsOptions {
   readonly clock: Clock;
 }
 
-/** Content by path. */
+/** The files of one projection source: their text, by path in the volume. */
 export type SourceFiles = ReadonlyMap<string, string>;
 /** Reads a file of a volume that has already been written, and that containers may be using. */
 export type Published = (path: string) => Promise<string | undefined>;

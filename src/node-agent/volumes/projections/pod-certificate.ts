@@ -28,7 +28,7 @@ export interface PodCertificateOptions {
   readonly source: PodCertificateProjection;
   readonly stateFile: string;
   readonly clock: Clock;
-  /** See `ensureRequest`. */
+  /** Creates the PodCertificateRequest for the key unless it exists, and returns its status. */
   request(key: PodKey): Promise<PodCertificateRequestStatus>;
   /** Returns the request's status, as delivered by the agent's session with a master. */
   delivered(requestName: string): PodCertificateRequestStatus | undefined;
@@ -64,7 +64,7 @@ export class PodCertificate {
     return this.#problem ?? `signer "${this.#options.source.signerName}" has not issued the pod's certificate yet`;
   }
 
-  /** Resolves once there is a credential, or the first attempt has failed. */
+  /** Resolves once there is a credential, the first attempt has failed, or `stop` is called. */
   get firstOutcome(): Promise<void> {
     return this.#firstOutcome.promise;
   }

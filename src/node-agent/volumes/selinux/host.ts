@@ -8,7 +8,10 @@ const DEFAULT_FILE_CONTEXT = 'system_u:object_r:container_file_t:s0';
 export interface SeLinux {
   /** The policy's label for files of containers. */
   readonly fileContext: string;
-  /** Whether the mount at `target` stores labels per file. False if it is not a mount point, as for a hostPath. */
+  /**
+   * Whether the mount at `target` stores labels per file. False for NFS, and if `target` is not a mount point, as for a
+   * hostPath.
+   */
   storesLabels(target: string): Promise<boolean>;
 }
 

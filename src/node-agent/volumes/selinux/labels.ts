@@ -6,9 +6,9 @@ const USER = /^\w+$/;
 const LEVEL = /^[\w.,:-]+$/;
 
 /**
- * Returns the `context` option to mount the volume with, or an empty string if its files are to be relabeled instead.
- * Files are relabeled with `seLinuxChangePolicy: Recursive`, and when no level is set, because the runtime then chooses
- * a random level.
+ * Returns the label for the volume's `context` mount option, or an empty string if its files are to be relabeled
+ * instead. Files are relabeled with `seLinuxChangePolicy: Recursive`, and when no level is set, because the runtime
+ * then chooses a random level.
  * @param fileContext The policy's label for files of containers, `user:role:type:level`.
  * @throws Error if the containers that mount the volume need different labels, or a label is malformed
  */

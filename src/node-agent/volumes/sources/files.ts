@@ -1,6 +1,6 @@
 /**
- * The volume source for ConfigMaps, Secrets, downward API fields, tokens and certificates. All but ConfigMaps are kept
- * in memory.
+ * The volume source for configMap, secret, downwardAPI and projected volumes. A configMap volume is stored on disk, and
+ * the others in memory.
  */
 import { projectsCertificates } from '../../../api/meta/pod-projections.ts';
 import { publishedIn, writeAtomically } from '../atomic-writer.ts';

@@ -1,4 +1,7 @@
-/** Applies the pod's `fsGroup` to a PersistentVolume, and then mounts it for the pod. */
+/**
+ * Mounts a PersistentVolume for a pod. If the pod has an `fsGroup` and the mount is writable, the group is applied
+ * first, unless another pod is using the volume with a group already applied.
+ */
 import { mkdir, rmdir } from 'node:fs/promises';
 import type { WantedPod } from '../../pod/types.ts';
 import { hasOtherMounts, isMountPoint, type Mounter } from '../mounts.ts';

@@ -1,4 +1,4 @@
-/** The hugetlbfs mount of an emptyDir with the medium `HugePages` or `HugePages-SIZE`. Pure. */
+/** Computes the hugetlbfs mount options for an emptyDir with the medium `HugePages` or `HugePages-SIZE`. Pure. */
 import { bytes } from '../../pod/qos.ts';
 import type { WantedPod } from '../../pod/types.ts';
 

@@ -5,7 +5,7 @@ import type { VolumeSource } from './source.ts';
 
 export type MountImage = (image: string, target: string) => Promise<void>;
 
-/** `mountImage` is undefined if image volumes are not supported. */
+/** `mountImage` is undefined on a node that does not support image volumes. Preparing such a volume then fails. */
 export function imageSource(mounter: Mounter, mountImage: MountImage | undefined): VolumeSource {
   return {
     handles: ({ image }) => image !== undefined,

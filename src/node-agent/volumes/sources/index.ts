@@ -42,8 +42,8 @@ export interface DriverVolumes {
   /** Where backup agents look for the pod's emptyDir volumes. */
   emptyDirsOf?(podUid: string): string;
   /**
-   * Returns the usage and health of a volume, by its name in the pod. Undefined if no driver reports them. @throws
-   * Error from the driver
+   * Returns the usage and health of a volume, by its name in the pod. Undefined if no driver reports them.
+   * @throws Error when the call to the driver fails
    */
   state(podUid: string, volume: string): Promise<VolumeState | undefined>;
 }

@@ -1,6 +1,6 @@
 /**
- * Local PersistentVolumes: a directory, a raw block device, or a device with a file system, which is created if the
- * device is empty.
+ * Local PersistentVolumes: a directory, a raw block device, or a device with a file system. An empty device is
+ * formatted if it is to be mounted writable.
  */
 import { stat } from 'node:fs/promises';
 import { formatIfEmpty } from '../format.ts';

@@ -1,4 +1,4 @@
-/** The interface of one kind of PersistentVolume. */
+/** The interface that each kind of PersistentVolume implements. */
 import type { PersistentVolumeClaim, PersistentVolumeSpec } from '../../../api/generated/types/core-v1.ts';
 import type { WantedPod } from '../../pod/types.ts';
 
@@ -24,8 +24,11 @@ export interface PersistentSource {
   show(request: ShowRequest): Promise<void>;
   /** Called again for a volume that the pod already has. Any resulting work runs in the background. */
   refresh?(request: ShowRequest): void;
-  /** Expands the volume on this node after it has grown beyond the capacity in its claim. @throws Error */
+  /**
+   * Expands the volume on this node after it has grown beyond the capacity in its claim. @throws Error when the
+   * expansion fails
+   */
   grow?(request: GrowRequest): Promise<void>;
-  /** The same as in {@link VolumeSource}. */
+  /** See {@link VolumeSource.release}. */
   release?(podUid: string): Promise<void>;
 }

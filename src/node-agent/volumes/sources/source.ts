@@ -1,6 +1,6 @@
 /**
- * The interface of one kind of volume. Each volume has a path in its pod's directory, called its place, from which
- * containers mount it. The place is a directory, a symlink or a mount point.
+ * The interface that each kind of volume implements. Each volume has a path in its pod's directory, called its place,
+ * from which containers mount it. The place is usually a directory, a symlink or a mount point.
  */
 import type { Volume } from '../../../api/generated/types/core-v1.ts';
 import type { PodObjects } from '../../pod/env.ts';

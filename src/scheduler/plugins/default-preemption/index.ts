@@ -44,8 +44,8 @@ export function defaultPreemption(options: PreemptionOptions = {}): Plugin {
   let turn = 0;
 
   /**
-   * Returns the preemption candidates among `nodes`, best first. Counts in `reasons` why preemption would not help on
-   * the others.
+   * Returns preemption candidates among `nodes`, best first, and stops searching once it has enough. Counts in
+   * `reasons` why preemption would not help on the other nodes that it tried.
    */
   function search(pod: PodInfo, nodes: readonly NodeInfo[], rescue: Rescue, reasons: Counts): readonly Candidate[] {
     const enough = Math.max(minCandidateNodesAbsolute, (nodes.length * minCandidateNodesPercentage) / 100);

@@ -4,7 +4,7 @@ import { sortFew } from '../../../lib/sort-few.ts';
 import type { Refusal, Rescue } from '../../framework/plugin.ts';
 import type { NodeInfo, PodInfo } from '../../types.ts';
 
-/** A PodDisruptionBudget. */
+/** The parts of a PodDisruptionBudget that preemption reads. */
 export interface Budget {
   readonly namespace: string;
   readonly selector: LabelRequirements | undefined;
@@ -19,7 +19,7 @@ export interface Candidate {
   readonly victims: readonly PodInfo[];
   /** The number of victims that would violate a disruption budget. */
   readonly violations: number;
-  /** The highest priority among the victims. */
+  /** The highest priority among the victims, or -Infinity if there are none. */
   readonly highest: number;
 }
 
@@ -78,8 +78,8 @@ function compareImportance(a: PodInfo, b: PodInfo): number {
 }
 
 /**
- * Returns the sum of the victims' priorities. The offset makes negative priorities positive, so an additional victim
- * always costs more.
+ * Returns the sum of the victims' priorities, each offset by 2^31 so that a victim with a negative priority does not
+ * lower the cost.
  */
 const importance = ({ victims }: Candidate) => victims.reduce((sum, { priority }) => sum + priority + 2 ** 31, 0);
 

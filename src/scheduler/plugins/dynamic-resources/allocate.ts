@@ -1,4 +1,4 @@
-/** Allocates a node's devices to claims, producing Kubernetes `AllocationResult`s. Pure except for random share IDs. */
+/** Allocates the devices that a node can reach to claims, producing Kubernetes `AllocationResult`s. It does no I/O. */
 import type { NodeSelector, NodeSelectorRequirement } from '../../../api/generated/types/core-v1.ts';
 import type {
   AllocationResult,
@@ -213,7 +213,9 @@ function configOf({ spec }: ResourceClaim, taken: readonly Wish[]): DeviceAlloca
   return [...ofClasses, ...ofClaim];
 }
 
-/** Returns a selector for the nodes that can reach all the devices, or undefined if every node can. */
+/**
+ * Returns a selector for nodes that can reach all the devices, or undefined if the devices do not restrict the node.
+ */
 function nodesOf(devices: readonly Offered[], nodeName: string): NodeSelector | undefined {
   const termsOf = (offered: Offered) => placeOf(offered).nodeSelector?.nodeSelectorTerms ?? [];
   // Whether the device ties the allocation to this node. That includes a selector with several terms: they cannot be

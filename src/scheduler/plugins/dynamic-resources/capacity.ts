@@ -25,7 +25,7 @@ export function shareOf({ capacity = {} }: Device, { requests = {} }: CapacityRe
   return share;
 }
 
-/** The least amount that the policy allows and that covers the request. */
+/** Returns the least amount that the policy allows and that covers the request, or undefined if there is none. */
 function roundedUp(requested: Quantity, { requestPolicy }: DeviceCapacity): Quantity | undefined {
   const { validValues, validRange } = requestPolicy ?? {};
   if (validValues?.length) return validValues.map(quantityOf).find(({ nanos }) => nanos >= requested.nanos);

@@ -1,4 +1,4 @@
-/** The scheduler's writes to ResourceClaims. */
+/** The scheduler's writes to ResourceClaims, and to the pod status that refers to an extended-resource claim. */
 import type { Pod, PodExtendedResourceClaimStatus } from '../../../api/generated/types/core-v1.ts';
 import type {
   AllocationResult,
@@ -64,7 +64,7 @@ async function reserve(
 ): Promise<ResourceClaim> {
   const missing = consumers.filter(({ uid }) => !isReservedFor(claim, uid));
   if (missing.length === 0) return claim;
-  // Adds the finalizer before the allocation, so that an allocated claim cannot be deleted.
+  // Add the finalizer before the allocation, so that the claim cannot disappear while it is allocated.
   const finalizers = [...(claim.metadata?.finalizers ?? []), allocationFinalizer];
   const kept =
     claim.status?.allocation || isProtected(claim)
@@ -75,8 +75,8 @@ async function reserve(
 }
 
 /**
- * Removes the claim's allocation and consumers. A conflict is ignored, because a change to the claim requeues its
- * pending pods anyway.
+ * Removes the claim's allocation and consumers. Conflict and NotFound are ignored, because a change to the claim
+ * requeues its pending pods anyway.
  */
 export async function deallocate(client: ClaimClient, claim: ResourceClaim): Promise<void> {
   try {

@@ -14,7 +14,7 @@ import { DevicePools, type NodeDevices } from './pools.ts';
 import { DeviceUsage, type UsageView } from './usage.ts';
 
 export interface DeviceView {
-  /** False until the data is loaded. The other members have no data before that. */
+  /** False until the data is loaded. Until then, the other members may be empty or incomplete. */
   readonly isKnown: boolean;
   /** `key` is namespace/name. The claim includes assumed allocations and consumers that are not stored yet. */
   claim(key: string): ResourceClaim | undefined;

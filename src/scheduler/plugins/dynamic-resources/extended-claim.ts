@@ -1,4 +1,7 @@
-/** Builds the ResourceClaim for a pod's extended resources that are not in the node's allocatable (KEP-5004). Pure. */
+/**
+ * Builds the ResourceClaim for those extended resources of a pod that a DeviceClass provides instead of the node's
+ * allocatable (KEP-5004). Pure.
+ */
 import type { ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
 import { extendedClaimAnnotation } from '../../../api/meta/class-resources.ts';
 import { allocationFinalizer } from '../../../api/meta/device-claims.ts';

@@ -23,11 +23,14 @@ export type { DeviceBinder };
 export interface DynamicResourcesOptions {
   /** If absent, claims are ignored. */
   readonly devices?: DeviceView | undefined;
-  /** Writes the allocations. If absent, no devices are allocated. */
+  /**
+   * Reserves the devices and writes the allocations. If absent, nodes are still filtered and scored, but nothing is
+   * reserved.
+   */
   readonly deviceBinder?: DeviceBinder | undefined;
   /**
-   * The configured `filterTimeout`, which limits the search to one backtracking step per millisecond on each node
-   * (`effort.ts`). 0 means the maximum.
+   * The configured `filterTimeout`. Each millisecond allows one backtracking step on a node, up to `maxDeadEnds`
+   * (`effort.ts`). 0 means that maximum.
    */
   readonly filterTimeoutMs?: number | undefined;
   /** How long after its allocation a device may take to meet its binding conditions. */
@@ -132,8 +135,8 @@ export function dynamicResources(options: DynamicResourcesOptions): Plugin {
       return 'reasons' in found ? found : undefined;
     },
     /**
-     * Deallocates a claim that no placed pod uses if its binding conditions failed or some nodes cannot reach its
-     * devices, so that other devices can be tried.
+     * Deletes the pod's leftover extended-resource claims. It also deallocates a claim that no placed pod uses if its
+     * binding conditions failed or some nodes cannot reach its devices, so that other devices can be tried.
      */
     postFilter(pod, { cluster }) {
       if (binder && hasLeftovers(pod)) reservations?.deleteLeftovers(pod).catch(binder.failed);

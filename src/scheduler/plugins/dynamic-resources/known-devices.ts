@@ -223,10 +223,10 @@ export class KnownDevices implements DeviceView {
   }
 
   /**
-   * Writes the promised allocation and consumers. Pods that share a claim share its writes. Resolves to the written
-   * claim.
+   * Writes the promised allocation and consumers, and resolves to the written claim. Writes to one claim run in turn,
+   * and each includes all pods promised so far.
    *
-   * @throws Error
+   * @throws Error if the write fails
    */
   async keep(claim: ResourceClaim, client: ClaimClient): Promise<ResourceClaim> {
     const promised = this.#promised.get(uidOf(claim))!;

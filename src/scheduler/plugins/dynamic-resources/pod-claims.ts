@@ -11,7 +11,7 @@ import { matchesAnyTerm, type SelectableNode } from '../../../api/meta/node-sele
 import type { Labels, PodInfo } from '../../types.ts';
 import type { DeviceView } from './device-view.ts';
 
-/** Only namespaces with this label may request admin access to devices. */
+/** Only namespaces with this label set to `true` may request admin access to devices. */
 const adminLabel = 'resource.kubernetes.io/admin-access';
 
 export interface PodClaims {

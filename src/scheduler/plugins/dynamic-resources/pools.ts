@@ -26,8 +26,8 @@ export interface NodeDevices {
    */
   readonly devices: readonly Offered[];
   /**
-   * The unusable pools. `updating`: slices of the newest generation are missing. `invalid`: a name is duplicated or a
-   * counter is missing.
+   * The unusable pools that the node can reach. `updating`: the number of slices of the newest generation differs from
+   * `resourceSliceCount`. `invalid`: a name is duplicated or a counter is missing.
    */
   readonly unsound: readonly { readonly pool: string; readonly state: 'updating' | 'invalid' }[];
 }

@@ -1,6 +1,6 @@
 /**
- * Reserves devices between a pod's scheduling decision and its binding: first in memory, then in the claims, and then
- * waits until the devices are ready.
+ * Reserves devices between a pod's scheduling decision and its binding. It records them in memory, writes them to the
+ * claims, and waits until the devices are ready.
  */
 import type { Pod } from '../../../api/generated/types/core-v1.ts';
 import type { AllocationResult, ResourceClaim } from '../../../api/generated/types/resource-v1.ts';
@@ -58,8 +58,8 @@ export class Reservations {
   }
 
   /**
-   * Reserves the decided devices in memory. An undefined `decided` means that the pod's devices are no longer free, so
-   * `write` will fail.
+   * Reserves the decided devices in memory. An undefined `decided` means that the pod's claims can no longer be
+   * satisfied on the node, so `write` will fail.
    */
   reserve(pod: PodInfo, decided: Decided | undefined): void {
     if (!decided) {
@@ -88,7 +88,7 @@ export class Reservations {
   /**
    * Writes the reservations to the pod's claims, and resolves when the pod may be bound.
    *
-   * @throws Error
+   * @throws Error if, for example, a write fails or a device does not become ready
    */
   async write(placement: Placement): Promise<void> {
     const { pod } = placement;

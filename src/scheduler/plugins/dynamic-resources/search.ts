@@ -1,9 +1,8 @@
 /**
  * A depth-first search for devices that satisfy all requests of some claims at once. Earlier alternatives and earlier
- * devices are preferred. Pure.
- *
- * Each set of devices is tried once, not in every order. A choice that leaves too few devices for a later request is
- * undone at once.
+ * devices are preferred. It does no I/O.
+ *  Each set of devices is tried once, not in every order. A choice that leaves too few devices for a later request is
+ *  undone at once.
  */
 import type { DeviceConstraint } from '../../../api/generated/types/resource-v1.ts';
 import type { Share } from './capacity.ts';
@@ -24,7 +23,10 @@ export interface Alternative {
   /** The capacity that this alternative would consume on each candidate that allows multiple allocations. */
   readonly shares?: ReadonlyMap<Offered, Share>;
   readonly count: number;
-  /** Admin access neither consumes a device nor excludes other claims. */
+  /**
+   * Whether the request asks for admin access, which may use a device that another claim holds, and consumes no
+   * capacity or counters.
+   */
   readonly isAdmin: boolean;
   /** The claim's constraints that apply to this alternative. */
   readonly constraints: readonly DeviceConstraint[];

@@ -1,4 +1,4 @@
-/** Evaluates device selectors. Each expression is compiled once, and evaluated once per device. */
+/** Evaluates device selectors. It caches each compiled expression and its result per device. */
 import { compileDeviceSelector, deviceVariables } from '../../../api/cel/device.ts';
 import type { DeviceSelector } from '../../../api/generated/types/resource-v1.ts';
 import { CelCompileError, CelEvaluationError, type CompiledExpression } from '../../../lib/cel/index.ts';

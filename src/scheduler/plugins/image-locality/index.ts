@@ -3,7 +3,7 @@ import { definePlugin, maxScore } from '../../framework/plugin.ts';
 const mebibyte = 1024 * 1024;
 /**
  * The score is 0 up to `leastBytes` of images on the node, which are quick to pull. It reaches its maximum at
- * `mostBytesPerContainer` per image of the pod.
+ * `mostBytesPerContainer` per image of the pod. Sizes are first scaled by `Image.share`.
  */
 const leastBytes = 23 * mebibyte;
 const mostBytesPerContainer = 1000 * mebibyte;

@@ -1,7 +1,7 @@
 /**
  * Required and preferred pod affinity and anti-affinity (Kubernetes API, `PodAffinityTerm`). A term applies to topology
- * domains: nodes with the same value of a label. The terms of placed pods apply to the new pod too: their anti-affinity
- * filters nodes, and their preferences score.
+ * domains: nodes with the same value of a label. The terms of placed pods apply to the new pod too: their required
+ * anti-affinity filters nodes, and their other terms affect the score.
  */
 import type { ClusterView } from '../../cluster/cluster.ts';
 import { matchingAll } from '../../cluster/matcher.ts';
@@ -84,7 +84,10 @@ export const interPodAffinity = (options: InterPodAffinityOptions = {}): Plugin 
     },
   });
 
-/** Returns the weighted terms to score, or undefined if none would distinguish the nodes. */
+/**
+ * Returns the weighted terms to score. Returns undefined if no term with a weight counts any pod, or if
+ * `ignorePreferredTermsOfExistingPods` applies.
+ */
 function wishesOf(
   shape: PodShape,
   cluster: ClusterView,

@@ -13,8 +13,8 @@ export function wantsNode({ nodeSelector, requiredNodes }: PodShape, node: NodeI
 }
 
 /**
- * Filters nodes by their labels, and scores them by the total weight of the preferred terms that they match. `added`
- * applies to every pod of the profile, in addition to the pod's own affinity.
+ * Filters nodes by the pod's node selector and required node affinity, and scores them by the total weight of the
+ * preferred terms that they match. `added` applies to every pod of the profile, in addition to the pod's own affinity.
  */
 export function nodeAffinity(added: NodeAffinity = {}): Plugin {
   const required = added.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;

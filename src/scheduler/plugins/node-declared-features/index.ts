@@ -6,7 +6,7 @@ const undeclared = finalRefusal("node(s) didn't match Pod's required features");
 const declaresAll = ({ shape }: PodInfo, { declaredFeatures }: NodeInfo) =>
   shape.requiredFeatures.every((feature) => declaredFeatures.includes(feature));
 
-/** A pod that needs a newer feature runs only on nodes whose `status.declaredFeatures` lists it. */
+/** Places a pod only on nodes whose `status.declaredFeatures` lists every feature that the pod requires. */
 export const nodeDeclaredFeatures = definePlugin<undefined>({
   name: 'NodeDeclaredFeatures',
   filter: (pod, node) => (declaresAll(pod, node) ? undefined : undeclared),

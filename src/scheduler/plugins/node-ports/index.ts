@@ -4,7 +4,10 @@ import type { HostPort, NodeInfo, PodShape } from '../../types.ts';
 const anyAddress = '0.0.0.0';
 const taken = refusal("node(s) didn't have free ports for the requested pod ports");
 
-/** Prevents two pods on a node from using the same host port, protocol and address. */
+/**
+ * Prevents two pods on a node from using the same host port, protocol and address. The address 0.0.0.0 conflicts with
+ * every address.
+ */
 export const nodePorts = definePlugin({
   name: 'NodePorts',
   preFilter: ({ shape }) => (shape.hostPorts.length > 0 ? { state: undefined } : 'skip'),

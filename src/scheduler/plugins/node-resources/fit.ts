@@ -7,7 +7,8 @@ import { type ScoringStrategy, strategyScore } from './strategies.ts';
 
 /**
  * Keeps the requests of a node's pods within its allocatable resources. Scores by `scoringStrategy`, by default the
- * free fraction of cpu and memory. Resources that a DeviceClass provides are left to DynamicResources.
+ * free fraction of cpu and memory. The filter skips the ignored resources, and leaves those that a DeviceClass provides
+ * to DynamicResources.
  */
 export function nodeResourcesFit(
   scoringStrategy: ScoringStrategy = { type: 'LeastAllocated' },
@@ -87,7 +88,9 @@ const known = new Map<string | number, Refusal>();
 /** Resource names come from users, so the cache is cleared when it reaches this size. */
 const maxKnown = 1_000;
 
-/** Returns the same object for the same reasons. */
+/**
+ * Returns the refusal for these reasons. It is cached, so that nodes with the same shortage usually share one object.
+ */
 function refusalOf(short: number, names: readonly string[]): Refusal {
   const key = names.length === 0 ? short : `${short} ${names.join(' ')}`;
   let refusal = known.get(key);

@@ -35,7 +35,7 @@ export function resourceUse(devices?: DeviceView): UseOf {
   };
 }
 
-/** The resources that every pod uses, whether or not it requests them. */
+/** The resources that every pod is assumed to use, whether or not it requests them. */
 export const usedByAll: ReadonlySet<string> = new Set(['cpu', 'memory', 'ephemeral-storage']);
 
 /**

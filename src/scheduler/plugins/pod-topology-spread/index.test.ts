@@ -77,7 +77,7 @@ test('pods that the same Services select are spread, unless a ReplicaSet owns th
   const place = (parts: object, ...selectors: Record<string, string>[]) => {
     const world = new TestCluster({ a: zone('1'), b: zone('1'), c: zone('2') });
     for (const [index, selector] of selectors.entries()) world.cluster.setService('default', `s${index}`, selector);
-    // These pods leave more free capacity on the other nodes than on c.
+    // This pod leaves c with the least free capacity, so only spreading can make c the best node.
     world.running('c', { labels: { app: 'other' }, ...asking('1', '2Gi') });
     world.running('a', { labels: { app: 'x', part: 'db' } }).running('b', { labels: { app: 'x' } });
     return world.place(parts);

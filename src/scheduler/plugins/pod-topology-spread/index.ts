@@ -1,7 +1,7 @@
 /**
  * Topology spread constraints (Kubernetes API, `TopologySpreadConstraint`) limit how many more matching pods a domain
- * may hold than the emptiest one. `DoNotSchedule` filters and `ScheduleAnyway` scores. Pods without constraints get the
- * defaults.
+ * may hold than the emptiest one. `DoNotSchedule` filters and `ScheduleAnyway` scores. A pod without constraints gets
+ * the defaults if it has a controller or a Service selects it.
  */
 import type { ClusterView } from '../../cluster/cluster.ts';
 import { type PodMatcher, podsOfOwner } from '../../cluster/matcher.ts';
@@ -165,8 +165,8 @@ function counted(
 }
 
 /**
- * Selects the nodes that count: those with all topology labels and, if the constraint's policies say so, matching the
- * pod's affinity and tolerations. Undefined selects all nodes.
+ * Returns the rule for the nodes that count: those with every label in `keys` and, if the constraint's policies say so,
+ * matching the pod's affinity and tolerations. Undefined selects all nodes.
  */
 function ruleOf(pod: PodInfo, constraint: SpreadConstraint, keys: readonly string[]): NodeRule | undefined {
   const { shape } = pod;

@@ -36,7 +36,8 @@ export function hasRoom(
 }
 
 /**
- * Returns the free bytes of the node's largest pool of the class, or undefined if the driver does not report capacity.
+ * Returns the free bytes of the node's largest pool of the class, or undefined if the driver reports no capacity for
+ * this node.
  */
 export function freeBytes(
   driver: CSIDriver | undefined,

@@ -1,6 +1,6 @@
 /**
- * The scheduler's cache of claims, volumes and storage classes, plus the bindings that it has decided but not written
- * yet.
+ * The scheduler's cache of claims, volumes, storage classes and CSI objects, plus the volumes that it has reserved for
+ * bindings that are not complete yet.
  */
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import type { CSIDriver, CSINode, CSIStorageCapacity, StorageClass } from '../../../api/generated/types/storage-v1.ts';
@@ -26,9 +26,12 @@ export interface VolumeView {
   volumeLimit(node: string, driver: string): number | undefined;
   /** Whether the driver is missing on the node and its CSIDriver sets `preventPodSchedulingIfMissing`. */
   lacksDriver(node: string, driver: string): boolean;
-  /** Returns the class's free storage that the node can reach, or undefined if it is not reported. */
+  /** Returns the free bytes of the class's largest pool that the node can reach, or undefined if none is reported. */
   freeBytes(className: string, node: NodeInfo): number | undefined;
-  /** Returns the available volumes of a class. */
+  /**
+   * Returns the candidates for binding among the volumes of a class. They include every available volume, and may
+   * include others.
+   */
   free(className: string): readonly PersistentVolume[];
   /** Whether the scheduler has reserved the volume for another claim. */
   isTaken(volume: PersistentVolume, claim: PersistentVolumeClaim): boolean;
@@ -42,8 +45,8 @@ export interface VolumeView {
 }
 
 /**
- * Called with the namespace/name of a claim that was created, deleted, bound, lost or otherwise changed, or with
- * undefined if a volume may have become available to any claim.
+ * Called with the namespace/name of a claim that was created or deleted, or whose scheduling-relevant state changed
+ * (`stateOf`). Called with undefined if a volume may have become available to any claim.
  */
 export type VolumesChanged = (claim: string | undefined) => void;
 
@@ -194,7 +197,10 @@ export class KnownVolumes implements VolumeView {
     });
   }
 
-  /** Whether the provisioner has removed the selected-node annotation, which asks the scheduler to try another node. */
+  /**
+   * Whether the claim is gone, or the provisioner has removed its selected-node annotation, which asks the scheduler to
+   * try another node. False until the informer has caught up with `written`.
+   */
   #isGivenUp(written: PersistentVolumeClaim): boolean {
     if (this.#claims.revision < Number(written.metadata?.resourceVersion)) return false;
     const known = this.#claims.get(keyOf(written));

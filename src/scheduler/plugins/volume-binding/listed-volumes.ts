@@ -11,7 +11,7 @@ export interface Listed {
   readonly storageClasses: readonly StorageClass[];
   readonly drivers?: readonly CSIDriver[];
   readonly capacities?: readonly CSIStorageCapacity[];
-  /** If absent, nodes accept any number of volumes. */
+  /** If absent, nodes have no volume limits and no registered drivers. */
   readonly csiNodes?: readonly CSINode[];
 }
 

@@ -1,4 +1,4 @@
-/** Scores a node by how much of its storage the pod's new volumes would use. Pure. */
+/** Scores a node by how much storage the pod's unbound claims would use there. Pure. */
 import type { PersistentVolumeClaim } from '../../../api/generated/types/core-v1.ts';
 import { parseQuantity, unitValue } from '../../../api/meta/quantity.ts';
 import { claimClass, claimSize } from '../../../api/volume-binding/facts.ts';

@@ -1,5 +1,6 @@
 /**
- * Runs a master's three ports in this process, over one store and one gate, and collects the audit events in a list.
+ * Runs a master's API, gRPC and etcd ports in this process, over one in-memory store and one gate, and collects the
+ * audit events in a list.
  */
 import { Auditor } from '../../../apiserver/audit/index.ts';
 import { parsePolicy } from '../../../apiserver/audit/policy.ts';

@@ -1,6 +1,6 @@
 import { StoreStateMachine } from '../../../store/store-state-machine.ts';
 
-/** Yields the smallest snapshot that a valid backup can contain. */
+/** Yields the snapshot of an empty store. */
 export async function* emptySnapshot(): AsyncGenerator<Uint8Array> {
   yield* new StoreStateMachine().snapshot();
 }

@@ -1,4 +1,4 @@
-/** The leader's loop for add-ons and Helm charts. */
+/** Returns the leader loop for add-ons and Helm charts. */
 import { startAddons } from '../../../addons/index.ts';
 import type { OptionalKinds } from '../../../api/registry.ts';
 import { EventRecorder } from '../../../client/events.ts';

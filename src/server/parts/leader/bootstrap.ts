@@ -1,6 +1,6 @@
 /**
- * Creates the objects that every cluster needs: default objects, the published authentication info, and the cluster's
- * own Services.
+ * Returns the leader loop that creates what every cluster needs: default objects, the published authentication info,
+ * the ServiceCIDR, and the cluster's own Services.
  */
 import { readFileSync } from 'node:fs';
 import { keepAuthenticationInfo } from '../../../apiserver/authentication/authentication-info.ts';

@@ -1,4 +1,7 @@
-/** Prevents a single object from crashing or blocking the masters through the leader loops; see ../../quarantine. */
+/**
+ * Quarantines an object that crashes or blocks the leader loops, so that it cannot keep taking masters down; see
+ * ../../quarantine.
+ */
 import { join } from 'node:path';
 import type { ObjectGuard } from '../../../client/object-guard.ts';
 import { systemClock as clock } from '../../../lib/clock.ts';

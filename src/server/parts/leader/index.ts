@@ -69,7 +69,7 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
     // The loops call the API in this process, so the `host` label of their request metrics is `localhost`.
     clientFor: (term, name) =>
       countedClient(api.clientFor(name ? controllerUser(name) : systemUser(identities.leaderUser), term), 'localhost'),
-    // The loops start in this order.
+    // Urgent loops start first, and then the others in this order.
     loops: [
       restartingLoop(context.settings, logger, {
         name: 'virtual-address',

@@ -51,7 +51,7 @@ export function serviceKeeper(
 }
 
 /**
- * Urgent, because pod traffic goes to the dead leader until this loop has run. In a new cluster, `bootstrap` creates
+ * Urgent, because pods may be routed to the dead leader until this loop has run. In a new cluster, `bootstrap` creates
  * the Service.
  */
 export function existingServiceLoop(keepService: KeepService): LeaderLoop {

@@ -1,7 +1,7 @@
 /**
  * Changes the leader at arbitrary moments while workloads change, in this process, with the real API, store,
  * controllers and scheduler. A new leader finds only committed state, and late writes of the old leader are refused by
- * their term. TRIMAST_TAKEOVERS sets the number of leader changes, and TRIMAST_SEED reproduces a run.
+ * their term. TRIMAST_TAKEOVERS sets the number of leader changes, and TRIMAST_SEED seeds the random choices.
  */
 import { afterEach, expect, test } from 'vitest';
 import type { Node, Pod } from '../../../api/generated/types/core-v1.ts';

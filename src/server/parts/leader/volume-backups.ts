@@ -29,7 +29,7 @@ import type { LeaderLoop } from '../../leader-loops.ts';
 import type { Api } from '../api.ts';
 
 const definitions = { group: 'apiextensions.k8s.io', version: 'v1', resource: 'customresourcedefinitions' } as const;
-/** An agent responds within a few seconds, even while the job is still running. */
+/** The timeout of one call. An agent normally responds within a few seconds, even while the job is still running. */
 const answerTimeoutMs = 30_000;
 const maxAnswerBytes = 64 * 1024;
 

@@ -1,6 +1,7 @@
 /**
- * The leader loops that run users' workloads. They share one set of informers per term of leadership. The scheduler's
- * informers start while this master is still a follower.
+ * Returns the leader loops that serve users' workloads: the scheduler, the controllers, add-ons, volume backups and
+ * cloud integration. They share one set of informers per term of leadership. The scheduler's informers may start while
+ * this master is still a follower.
  */
 import { MetricsClient } from '../../../apiserver/metrics-api/metrics-client.ts';
 import { countedClient } from '../../../client/counted-client.ts';
@@ -36,7 +37,7 @@ export function workloads(
   backupIdentity?: () => string,
 ): readonly LeaderLoop[] {
   const reader = countedClient(client, 'localhost');
-  // Pods are by far the most numerous objects, and every master already holds them for its agents.
+  // Reuses the pods that every master already holds for its agents, because pods are usually the most numerous objects.
   const known = { '/v1/pods': () => dispatcher.pods() };
   const informers = new WeakMap<AbortSignal, InformerSet>();
   const informersOf = ({ signal }: Pick<LeaderContext, 'signal'>): InformerSet => {

@@ -1,4 +1,4 @@
-/** Helpers for tests of freezes, on file systems that the test has created. */
+/** Helpers for tests that create, mount and freeze their own file systems. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { run } from '../commands.ts';

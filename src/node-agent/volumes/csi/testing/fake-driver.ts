@@ -1,6 +1,7 @@
 /**
  * A CSI driver for tests. Its volumes are directories that it bind-mounts, so pods' writes are really stored. Drivers
- * with the same root share the volumes, like drivers of one storage system. Calls are recorded in order of arrival.
+ * with the same root share the volumes, like drivers of one storage system. Calls that change volumes or snapshots are
+ * recorded in order of arrival.
  */
 import { execFile } from 'node:child_process';
 import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -40,7 +41,7 @@ export interface FakeDriverOptions {
   readonly nodeCan?: readonly NodeCan[];
   readonly segments?: Readonly<Record<string, string>>;
   readonly maxVolumes?: number;
-  /** Called when a call arrives, before it is handled. */
+  /** Called when a call that changes a volume or snapshot arrives, before it is handled. */
   readonly onCall?: (call: { readonly method: string; readonly volume: string }) => void;
 }
 
@@ -116,7 +117,7 @@ export class FakeDriver {
       },
       nodePublishVolume: async ({ volumeId, stagingTargetPath, targetPath, readonly }) => {
         mkdirSync(targetPath, { recursive: true });
-        // An inline volume is created at publish time.
+        // A volume that was not staged, such as an inline one, is created at publish time if it is missing.
         if (stagingTargetPath === '') mkdirSync(this.folderOf(volumeId), { recursive: true });
         await show(stagingTargetPath || this.folderOf(volumeId), targetPath, readonly);
         return {};
@@ -203,7 +204,7 @@ export class FakeDriver {
     return join(this.#options.root, 'snapshots', snapshot);
   }
 
-  /** The calls of all drivers with this root. */
+  /** The recorded calls of all drivers with this root. */
   get calls(): Call[] {
     return readCalls(this.#options.root);
   }
@@ -242,7 +243,7 @@ export class FakeDriver {
   }
 }
 
-/** Returns the calls of all drivers with this root. */
+/** Returns the recorded calls of all drivers with this root. */
 export function readCalls(root: string): Call[] {
   const file = join(root, 'calls');
   if (!existsSync(file)) return [];

@@ -1,4 +1,4 @@
-/** Waits for the kernel to create the block device of a LUN. */
+/** Finds the block device of a LUN, and waits for it if the kernel has not created it yet. */
 import { watch } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -36,8 +36,8 @@ export async function diskOf(
     if (multipath === undefined && more.length > 0) return undefined;
     return pathTo(multipath ?? first);
   });
-  // No multipath device appeared, perhaps because multipathd ignores this disk. Falls back to the first path, which
-  // other pods use too.
+  // If the wait timed out, falls back to the first path, if there is one: multipathd may be ignoring this disk. Other
+  // pods choose the same path.
   const [first] = found === undefined ? await disks() : [];
   const path = found ?? (first === undefined ? undefined : await pathTo(first));
   if (path === undefined)

@@ -1,6 +1,6 @@
 /**
- * iSCSI volumes, inline and as PersistentVolumes: a raw block device, or a file system, which is created if the disk is
- * empty. The node needs open-iscsi.
+ * iSCSI volumes, inline and as PersistentVolumes. A volume is a raw block device or a file system. An empty disk is
+ * formatted if it is to be mounted writable. The node needs open-iscsi.
  */
 import { stat, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';

@@ -1,6 +1,7 @@
 /**
  * Logs in to and out of iSCSI targets with open-iscsi's `iscsiadm`. A volume names its target and portals, so no
- * discovery is needed. The record in open-iscsi's database, including passwords, exists only as long as the session.
+ * discovery is needed. The record in open-iscsi's database, which may hold passwords, is deleted at logout and after a
+ * failed login.
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';

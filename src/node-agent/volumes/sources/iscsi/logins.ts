@@ -47,7 +47,10 @@ export class Logins {
     this.#hasMultipath = hasMultipath;
   }
 
-  /** Logs in to the target unless a session exists. @throws Error that names the cause and the remedy */
+  /**
+   * Records that the pod uses the target, logs in where no session exists, and rescans for disks. @throws Error when no
+   * portal can be used
+   */
   use(podUid: string, volume: string, target: Target): Promise<Used> {
     return this.#turns.run(target.name, async () => {
       const file = join(this.#podsRoot, podUid, FOLDER, `${volume}.json`);
@@ -135,8 +138,8 @@ function inOrder(portals: readonly string[], others: readonly Use[]): string[] {
 }
 
 /**
- * Returns undefined for a record of an unknown version, or an unreadable one, whose write was interrupted before the
- * login.
+ * Returns undefined for a record of an unknown version or an unreadable one, such as a record whose write was
+ * interrupted before the login.
  */
 function readUse(file: string): Use | undefined {
   const use = readKept(file) as Use | undefined;

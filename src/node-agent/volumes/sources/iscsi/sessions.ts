@@ -13,7 +13,7 @@ export interface Login {
 
 export interface Session extends Login {
   readonly id: number;
-  /** False if the connection is lost, in which case I/O on its disks blocks. */
+  /** Whether the session is logged in. While the connection is lost, I/O on its disks blocks or fails. */
   readonly isUp: boolean;
   /** Names of block devices, such as `sda`, by LUN. */
   readonly disks: ReadonlyMap<number, string>;

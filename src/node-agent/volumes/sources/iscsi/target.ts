@@ -12,7 +12,7 @@ export interface Target {
   readonly interface: string;
   /** Set if the volume has its own initiator name. The interface is then created as a copy of `like`. */
   readonly initiator?: { readonly name: string; readonly like: string };
-  /** The open-iscsi authentication settings for the login. */
+  /** The open-iscsi authentication settings for the login. Empty unless the volume sets `chapAuthSession`. */
   readonly credentials: Texts;
 }
 
@@ -29,7 +29,7 @@ const NODE_NAME = /^(iqn|eui|naa)\.[\w.:-]+$/i;
 const INTERFACE = /^\w[\w.:-]*$/;
 const PORTAL = /^(\[[\da-f:.]+(%\w+)?\]|\w[\w.-]*):\d+$/i;
 
-/** @throws Error when the volume has an invalid value, or the Secret lacks a required key */
+/** @throws Error when the volume or its Secret has an invalid value, or the Secret lacks a required key */
 export function targetOf(iscsi: ISCSIVolumeSource | ISCSIPersistentVolumeSource, secret: Texts): Target {
   const { iqn, lun, targetPortal, portals = [], initiatorName } = iscsi;
   const iscsiInterface = iscsi.iscsiInterface || DEFAULT_INTERFACE;
