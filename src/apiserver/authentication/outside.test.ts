@@ -185,7 +185,7 @@ test.each([
   { returned: undefined, requested: ['vault'], valid: undefined },
   { returned: undefined, requested: ['vault', 'api'], valid: ['api'] },
   { returned: [], requested: ['vault'], valid: undefined },
-  { returned: [], requested: undefined, valid: ['api'] },
+  { returned: [], requested: undefined, valid: undefined },
   { returned: ['vault'], requested: ['vault', 'api'], valid: ['vault'] },
   { returned: ['vault'], requested: undefined, valid: undefined },
 ])(

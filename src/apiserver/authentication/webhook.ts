@@ -75,8 +75,9 @@ function verifiedOf(
 ): VerifiedToken | undefined {
   const { username, uid, groups = [], extra } = status.user ?? {};
   if (!status.authenticated || !username) return undefined;
-  // As in Kubernetes, a response without audiences makes the token valid only for this API.
-  const valid = status.audiences?.length ? status.audiences : apiAudiences;
+  // As in Kubernetes, a response without the field makes the token valid only for this API. Unlike there, an empty list
+  // rejects the token.
+  const valid = status.audiences ?? apiAudiences;
   const common = valid.filter((one) => audiences.includes(one));
   if (common.length === 0) return undefined;
   const all = [...new Set([...groups, identities.authenticatedGroup])];
