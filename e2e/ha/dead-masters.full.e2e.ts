@@ -61,7 +61,7 @@ afterAll(async () => {
   rmSync(work, { recursive: true, force: true });
 });
 
-test('dead masters are replaced by a new machine from a workstation, and by a reinstalled machine from another master', async () => {
+test('"member replace" replaces a dead master with a new machine when run on a workstation, and with a reinstalled one when run on another master', async () => {
   await machines.get('m3').burn();
   await trimast('m4', ...joinLine(await workstation('member', 'replace', 'm3', '--by', 'm4')));
   expect(await voters()).toEqual(['m1', 'm2', 'm4']);

@@ -74,7 +74,7 @@ test('a flipped bit ends reading at that record, and readBack reports corruption
   const damaged = Buffer.from(whole);
   damaged[begin + 20]! ^= 4;
   writeFileSync(path, damaged);
-  expect(() => journal.readBack()).toThrow(/Corruption: record 1 of 3/);
+  expect(() => journal.readBack()).toThrow(/Corruption: record 2 of 3/);
   journal.close();
 });
 

@@ -112,7 +112,7 @@ export class LogJournal {
     const written = this.#records;
     const jobs = this.#read(this.#position);
     if (jobs.length === written) return jobs;
-    throw new Error(`Corruption: record ${jobs.length} of ${written} in the journal is not what was written`);
+    throw new Error(`Corruption: record ${jobs.length + 1} of ${written} in the journal is not what was written`);
   }
 
   /** Writes the job without syncing it. Returns false if the job is too large or the journal is full. */

@@ -200,7 +200,7 @@ export const masterFields = {
     ...positive,
     default: 'never: run `trimast recover`',
     meaning:
-      "If all other masters are reachable but have had no data for this long, rebuild the cluster from this master's data. See the [risks](../operate/disaster-recovery.md#automatic-recovery).",
+      'If all masters are reachable for this long while too few for a quorum have data, rebuild the cluster from the most complete log. See the [risks](../operate/disaster-recovery.md#automatic-recovery).',
   },
   identityKeyFile: {
     type: 'path',

@@ -35,8 +35,8 @@ export interface MasterConfig {
    */
   readonly join?: boolean;
   /**
-   * If all other masters have responded without data for this long, this master recovers the cluster from its own data
-   * and adds them again. By default it waits for `trimast recover`.
+   * If all masters respond for this long while too few for a quorum have data, the one with the most complete log
+   * recovers the cluster and adds the others again. By default the masters wait for `trimast recover`.
    */
   readonly recoverAfterMs?: number;
   /** Created if missing. Defaults to `identity.key` in `dataDir`. */
@@ -110,8 +110,8 @@ export interface MasterConfig {
    */
   readonly electionTimeoutMs?: number;
   /**
-   * At this size of the store, history included, creates and large updates are refused. Default: derived from the
-   * memory limit.
+   * At this size of the store, history included, most creates and large updates are refused; controllers can still
+   * create pods up to 25 % above it. Default: derived from the memory limit.
    */
   readonly storeQuotaBytes?: number;
   /** Scheduled backups, taken by the leader. */

@@ -256,7 +256,7 @@ async function start(
       decideNextEpoch(config, epoch);
       lastWords(logger).warn(
         { epoch },
-        'all other masters have lost their data: this master restarts as the only member of a new epoch',
+        'too few masters for a quorum have data: this master restarts as the only member of a new epoch',
       );
       beginAnew();
     },

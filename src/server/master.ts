@@ -47,7 +47,7 @@ export interface StartOptions extends ConsensusOptions {
    * @throws Error that says why the master could not start again
    */
   onRestart(): void;
-  /** Called if all other masters have lost their data. This master must continue alone in `epoch`. */
+  /** Called if too few masters for a quorum have data. This master must continue alone in `epoch`. */
   onNextEpoch(epoch: number): void;
   /** Called if the cluster has moved to `epoch` without this master's data. */
   onEpochBegun(epoch: number, reason: string): void;

@@ -12,7 +12,7 @@ export const clientDifferences: Readonly<Record<string, readonly string[]>> = {
     'kubectl scale deployment none --replicas=1',
     // kubectl prints its own version.
     "kubectl version | sed 's/+trimast//'",
-    // This version lacks the flag.
+    // This version lacks --as-user-extra.
     'kubectl --as=ann --as-group=team --as-uid=7 --as-user-extra=k=v auth whoami',
     // This version capitalizes "URLs" differently.
     'kubectl describe flowschema global-default',

@@ -4,7 +4,7 @@ import { parseLife } from '../install/token-life.ts';
 
 export const recoverAfterFlag = '--recover-after <time>';
 export const recoverAfterHelp =
-  'run "recover" automatically after all other masters have been reachable but without data for this long, such as 10m (default never)';
+  'run "recover" automatically once all masters have been reachable for this long while too few for a quorum have data (for example 10m; default never)';
 
 /** Parses the option's value to milliseconds. */
 export function parseRecoverAfter(text: string): number {

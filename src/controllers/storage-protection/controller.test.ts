@@ -136,11 +136,16 @@ it('keeps a deleted volume until it is detached, because detaching needs its han
 });
 
 it.each<[string, Pod, string | undefined, string[]]>([
-  ['a new pod', user(ephemeral), undefined, ['uid-web']],
-  ['a deleted pod', user(ephemeral, { deleting: true }), undefined, []],
-  ['a pod whose name another owner has used', user(ephemeral), 'earlier', ['earlier']],
-  ['a pod of another namespace', user(ephemeral, {}, { namespace: 'other' }), 'earlier', ['earlier', 'uid-web']],
-])('creates an ephemeral claim only where needed: %s', async (_, pod, otherOwner, owners) => {
+  ['is created for a new pod', user(ephemeral), undefined, ['uid-web']],
+  ['is not created for a deleted pod', user(ephemeral, { deleting: true }), undefined, []],
+  ['is not created if another owner has a claim of that name', user(ephemeral), 'earlier', ['earlier']],
+  [
+    'is created if only another namespace has a claim of that name',
+    user(ephemeral, {}, { namespace: 'other' }),
+    'earlier',
+    ['earlier', 'uid-web'],
+  ],
+])('an ephemeral claim %s', async (_, pod, otherOwner, owners) => {
   if (otherOwner) seedDeletedClaim(otherOwner);
   h.client.seed(pods, pod);
   await run(ephemeralVolumeController);

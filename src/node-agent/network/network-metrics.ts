@@ -18,7 +18,7 @@ export interface NetworkMetricsSources {
   /** Packets that policies dropped, by direction. */
   drops(): Promise<ReadonlyMap<string, number>>;
   routers(): Iterable<readonly [address: string, isUp: boolean]>;
-  /** The number of addresses that this node announces to the routers. */
+  /** The number of addresses that this node offers to the routers, even while no BGP session is up. */
   routedAddresses(): number;
 }
 

@@ -61,7 +61,7 @@ export interface MembersOptions {
   onOutdated(reason: string): void;
   /** Called when a master rejoins without its data. */
   onRebuilding(name: string, reason: string): void;
-  /** Called if all other masters have lost their data. This master must continue alone in `epoch`. */
+  /** Called if too few masters for a quorum have data. This master must continue alone in `epoch`. */
   onNextEpoch(epoch: number): void;
   /** Called if the cluster has moved to `epoch` without this master's data. */
   onEpochBegun(epoch: number, reason: string): void;
