@@ -10,7 +10,7 @@ import { backupList } from './backup.ts';
 
 vi.mock('../reach/index.ts', () => ({ reachCluster: vi.fn() }));
 
-it("without --to, the --s3 options override the schedule's settings, and the environment alone does not", async () => {
+it("without --to, the --s3 options override the schedule's settings, and the environment does not", async () => {
   const dir = mkdtempSync(join(tmpdir(), 'backup-list-'));
   const signers: string[] = [];
   const server = createServer(({ headers }, response) => {
@@ -39,5 +39,9 @@ it("without --to, the --s3 options override the schedule's settings, and the env
   await backupList({ dir, s3Region: 'south' });
   vi.stubEnv('AWS_ACCESS_KEY_ID', 'SHELL');
   await backupList({ dir });
-  expect(signers).toEqual(['NEW north', 'OLD south', 'OLD north']);
+  vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'secret');
+  vi.stubEnv('AWS_REGION', 'west');
+  await backupList({ dir, s3Region: 'south' });
+  await backupList({ dir, s3Credentials: keysFile('NEW') });
+  expect(signers).toEqual(['NEW north', 'OLD south', 'OLD north', 'OLD south', 'NEW north']);
 });

@@ -44,20 +44,25 @@ export function s3Options({ s3Endpoint, s3Region, s3Credentials }: PlaceOptions)
  * Returns the S3 options for `place`. For the schedule's bucket, the schedule's endpoint, region, CA and keys are the
  * defaults.
  */
-export function s3OptionsFor(place: string, options: PlaceOptions, schedule: BackupConfig | undefined): S3Options {
+export function s3OptionsFor(
+  place: string,
+  options: PlaceOptions,
+  schedule: BackupConfig | undefined,
+  env: NodeJS.ProcessEnv = process.env,
+): S3Options {
   const given = s3Options(options);
   if (!schedule?.s3 || !isSameBucket(place, schedule.to)) return given;
   // Unless the user gives an endpoint or keys (a credentials file or AWS_ACCESS_KEY_ID), other AWS variables in the
   // environment are ignored.
-  const namesOther = (given.endpoint ?? given.credentialsFile ?? process.env.AWS_ACCESS_KEY_ID) !== undefined;
+  const namesOther = (given.endpoint ?? given.credentialsFile ?? env.AWS_ACCESS_KEY_ID) !== undefined;
   if (!namesOther) return { ...schedule.s3, region: given.region ?? schedule.s3.region };
   const { credentialsFile } = schedule.s3;
   // Reads the schedule's credentials file only if it exists, so that new keys work after that file is lost.
   const saved = credentialsFile && existsSync(credentialsFile) ? statedS3Options(schedule.s3, {}) : schedule.s3;
-  const { endpoint = saved.endpoint, region = saved.region, caFile: stated } = statedS3Options(given);
+  const { endpoint = saved.endpoint, region = saved.region, caFile: stated } = statedS3Options(given, env);
   const caFile =
     endpoint === saved.endpoint ? (namedCaFile(given) ?? saved.caFile ?? stated) : (stated ?? saved.caFile);
-  return { endpoint, region, caFile, credentialsFile: givesKeys(given) ? given.credentialsFile : credentialsFile };
+  return { endpoint, region, caFile, credentialsFile: givesKeys(given, env) ? given.credentialsFile : credentialsFile };
 }
 
 /** Returns the target from `--to`, else from the cluster's schedule, else the cluster's default backup directory. */
@@ -66,9 +71,9 @@ function place(options: PlaceOptions, reach: () => Pick<ReachedCluster, 'backup'
   const { backup, backupsDir } = reach();
   const given = s3Options(options);
   if (!backup) return openTarget(backupsDir, given);
-  // Without an --s3 option, AWS keys in the environment do not replace the schedule's credentials file.
+  // Without --to, only the --s3 options override the schedule's settings. AWS variables in the environment do not.
   const overrides = Object.values(given).some((value) => value !== undefined);
-  return openTarget(backup.to, overrides ? s3OptionsFor(backup.to, options, backup) : backup.s3);
+  return openTarget(backup.to, overrides ? s3OptionsFor(backup.to, options, backup, {}) : backup.s3);
 }
 
 /** Returns S3 options without requiring a cluster. On a master, its backup settings provide defaults. */
