@@ -22,7 +22,7 @@ import { removeLost } from './lost-machines.ts';
 import { isLeaving } from './machines.ts';
 import { News } from './news.ts';
 import { type GrowthPlan, planGrowth } from './plan.ts';
-import { isEmpty, waitsForRoom } from './pods.ts';
+import { isEmpty, isTearingDown, waitsForRoom } from './pods.ts';
 import { Shrinking, type View } from './shrinking.ts';
 
 /** The EndpointSlice that lists the masters' addresses. */
@@ -80,7 +80,7 @@ export function nodeGroupController(
       add: (pod) => waitsForRoom(pod) && gather(),
       update(pod, old) {
         if (waitsForRoom(pod) && !waitsForRoom(old)) gather();
-        if (isFinished(pod) && !isFinished(old)) left(pod);
+        if (isFinished(pod) && (!isFinished(old) || (isTearingDown(old) && !isTearingDown(pod)))) left(pod);
       },
       delete: left,
     });

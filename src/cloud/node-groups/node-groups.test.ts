@@ -94,12 +94,13 @@ it('a node with only DaemonSet pods and finished pods is empty', () => {
   expect([isEmpty([daemon, ended]), isEmpty([daemon, pod('p')])]).toEqual([true, false]);
 });
 
-it('a finished pod keeps its node from being empty until the agent has confirmed its deletion', () => {
+it('a finished pod keeps its node from being empty until the agent has confirmed its deletion or is silent', () => {
   const deleted = (deletionGracePeriodSeconds: number) => ({
     metadata: { name: 'e', deletionTimestamp: '2030-01-01T00:00:00Z', deletionGracePeriodSeconds },
     status: { phase: 'Succeeded' },
   });
   expect([isEmpty([deleted(30)]), isEmpty([deleted(0)])]).toEqual([false, true]);
+  expect([isEmpty([deleted(30)], true), isEmpty([pod('p')], true)]).toEqual([true, false]);
 });
 
 it('adds machines for 200 pending pods in one step, and removes each machine only after its pods have ended', async () => {

@@ -28,16 +28,19 @@ export function waitsForRoom(pod: Pod): boolean {
   );
 }
 
-/** Whether every pod belongs to its node, as DaemonSet and static pods do, or is finished and not being torn down. */
-export function isEmpty(pods: readonly Pod[]): boolean {
-  return pods.every((pod) => isOfNode(pod) || (isFinished(pod) && !isTearingDown(pod)));
+/**
+ * Whether every pod belongs to its node, as DaemonSet and static pods do, or is finished and not being torn down.
+ * Teardown is ignored on a silent node, whose agent may never confirm it.
+ */
+export function isEmpty(pods: readonly Pod[], isNodeSilent = false): boolean {
+  return pods.every((pod) => isOfNode(pod) || (isFinished(pod) && (isNodeSilent || !isTearingDown(pod))));
 }
 
 /**
  * Whether the agent may still be unmounting the volumes of a deleted pod. The agent confirms the deletion with a grace
  * period of 0, after which only finalizers keep the pod.
  */
-function isTearingDown({ metadata }: Pod): boolean {
+export function isTearingDown({ metadata }: Pod): boolean {
   return metadata?.deletionTimestamp !== undefined && metadata.deletionGracePeriodSeconds !== 0;
 }
 

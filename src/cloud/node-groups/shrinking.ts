@@ -96,7 +96,7 @@ export class Shrinking {
         idle.set(uid, its);
         const waitMs = its.sinceMs + this.#idleMs - nowMs;
         if (waitMs > 0) waits.push(waitMs);
-        else if (!isEmpty(podsOf(node))) {
+        else if (!isEmpty(podsOf(node), isSilent(node))) {
           if (isReady(node)) littleUsed.push({ node, group: group.id, hasBegun: isLeaving(node) });
         } else if (spare.get(group.id)! <= 0) this.#stays(node, leastSize(group.id));
         else {
@@ -109,7 +109,7 @@ export class Shrinking {
     this.#isFirstPass = false;
     await this.#forget(
       groups,
-      view.nodes.filter((node) => isEmpty(podsOf(node))),
+      view.nodes.filter((node) => isEmpty(podsOf(node), isSilent(node))),
     );
     if (littleUsed.length > 0) waits.push(await this.#empty(littleUsed, spare, view, slices));
     for (const node of view.nodes) await this.#saveWaits(node, nowMs);
