@@ -111,7 +111,12 @@ export function savedClaimOf({ metadata, spec }: PersistentVolume): PersistentVo
   if (text === undefined) return [];
   try {
     const { uid, replacement } = JSON.parse(text) as SavedClaim;
-    return uid === spec?.claimRef?.uid ? [replacement] : [];
+    if (typeof uid !== 'string' || uid === '') throw new Error('the saved claim has no UID');
+    if (uid !== spec?.claimRef?.uid) return [];
+    const { namespace, name } = replacement.metadata ?? {};
+    if (!name || name !== spec.claimRef.name || namespace !== spec.claimRef.namespace)
+      throw new Error('the saved claim does not match the claimRef');
+    return [claimAnew(replacement)];
   } catch {
     throw new CliError(`volume "${metadata?.name}": the annotation ${savedClaimAnnotation} is malformed: remove it`);
   }

@@ -12,7 +12,7 @@ import type { HttpClient } from '../../client/http-client.ts';
 import { renderTable } from '../render-table.ts';
 import { explainClaim, explainSnapshot } from './explain.ts';
 import { readSeries, type VolumeFacts } from './facts.ts';
-import { claimAnew, giveUp, planGiveUp, planLoss } from './give-up.ts';
+import { claimAnew, giveUp, planGiveUp, planLoss, savedClaimOf } from './give-up.ts';
 import { findOrphans, orphanNamed, planAdoption, planDeletion } from './orphans.ts';
 import { rowsOf, sizeText, tableOf } from './rows.ts';
 
@@ -175,6 +175,18 @@ it('giving up a lost node affects only its own volumes and snapshots, and recrea
   expect(claimAnew(claim).spec).not.toHaveProperty('volumeName');
 });
 
+it('a saved claim needs the UID, namespace and name of the claimRef, and loses its volumeName', () => {
+  const claimRef = { namespace: 'shop', name: 'data', uid: 'u' };
+  const read = (saved: object, spec: object = { claimRef }) =>
+    savedClaimOf({ metadata: { annotations: { 'volume.trimast.io/given-up-claim': JSON.stringify(saved) } }, spec });
+  const named = (namespace: string, name: string) => ({ metadata: { namespace, name }, spec: { volumeName: 'v' } });
+  expect(() => read({}, {})).toThrow('malformed');
+  expect(() => read({ uid: 'u', replacement: named('other', 'data') })).toThrow('malformed');
+  expect(() => read({ uid: 'u', replacement: named('shop', 'other') })).toThrow('malformed');
+  expect(read({ uid: 'earlier', replacement: named('shop', 'other') })).toEqual([]);
+  expect(read({ uid: 'u', replacement: named('shop', 'data') }).map(({ spec }) => spec)).toEqual([{}]);
+});
+
 it("formats sizes compactly, and parses the nodes' volume metrics", () => {
   expect([0, 900, 2 ** 20, 3.25 * 2 ** 30, 700 * 2 ** 30].map(sizeText)).toEqual(['0', '900', '1Mi', '3.3Gi', '700Gi']);
   const text = ['used', 'capacity'].map(
@@ -198,7 +210,8 @@ it('reports a claim whose data is missing, and gives up only such claims on a re
 
 /** Runs a give-up that fails after it has deleted the claim. Returns the volume as that run leaves it. */
 async function afterInterruptedGiveUp(): Promise<PersistentVolume> {
-  let left: PersistentVolume = { ...volume, spec: { ...volume.spec, claimRef: { uid: 'c1' } } };
+  const claimRef = { namespace: 'shop', name: 'data', uid: 'c1' };
+  let left: PersistentVolume = { ...volume, spec: { ...volume.spec, claimRef } };
   const client = {
     patch: async (_resource: unknown, _name: unknown, _type: unknown, { metadata }: PersistentVolume) => {
       left = { ...left, metadata: { ...left.metadata, ...metadata } };
