@@ -113,6 +113,8 @@ async function emptyNode(
   let told = -1;
   let toldAttachments = '';
   let cleanupDeadlineMs = deadlineMs;
+  let hasReachedCleanup = false;
+  let requestsWithoutWait = 0;
   for (let turn = 0; ; turn++) {
     const waitsForVolumes = !force || performance.now() < cleanupDeadlineMs;
     const host = masters[turn % masters.length]!.replace(/:\d+$/, '');
@@ -147,8 +149,11 @@ async function emptyNode(
     }
     const endsWaitItself = force && waitsForVolumes && answer?.isCleaningUp === true;
     if (endsWaitItself) cleanupDeadlineMs = Math.min(cleanupDeadlineMs, performance.now() + forcedCleanupMs);
-    // If the time limit ends during the cleanup, `--force` sends one more request, which does not wait for volumes.
-    if (performance.now() > deadlineMs && !endsWaitItself)
+    hasReachedCleanup ||= endsWaitItself;
+    if (!waitsForVolumes) requestsWithoutWait++;
+    // Once the cleanup has begun, `--force` fails only after it has tried every master without waiting for volumes.
+    const triesAgain = hasReachedCleanup && requestsWithoutWait < masters.length;
+    if (performance.now() > deadlineMs && !triesAgain)
       throw new CliError(
         answer
           ? describeTimeout(answer)
