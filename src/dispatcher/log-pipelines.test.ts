@@ -37,3 +37,21 @@ it('removes a Secret from the nodes once the last LogPipeline that names it is d
   // The item stays listed, so that a resuming agent is told to remove it.
   expect(source.itemsOf('n')).toContain(secret);
 });
+
+it('keeps listing a Secret that an edited LogPipeline no longer names', async ({ onTestFinished }) => {
+  const client = new FakeApiClient();
+  const naming = (name: string) => ({ output: { http: { token: { secretKeyRef: { name, key: 'token' } } } } });
+  const pipeline = { apiVersion: `${logPipelines.group}/v1`, kind: 'LogPipeline', metadata: { namespace, name: 'a' } };
+  const created = await client.create(logPipelines, { ...pipeline, spec: naming('old') } as KubernetesObject);
+  const abort = new AbortController();
+  onTestFinished(() => abort.abort());
+  const find = () => ({ apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name: 'old' } });
+  const source = new AssignmentSource({ client, find, clock, logger, signal: abort.signal });
+  source.start();
+  await source.ready(abort.signal);
+  await client.update(logPipelines, { ...created, spec: naming('new') } as KubernetesObject);
+  await vi.waitUntil(() => source.resolve('n', `secrets/${namespace}/new`), { timeout: 10_000 });
+  const secret: Item = `secrets/${namespace}/old`;
+  expect(source.resolve('n', secret)).toBeUndefined();
+  expect(source.itemsOf('n')).toContain(secret);
+});

@@ -11,7 +11,7 @@ import type { ApiClient } from '../client/types.ts';
 import { type Item, itemOf, parseItem } from './items.ts';
 import { whenNotServed } from './not-served.ts';
 
-/** The maximum number of deleted items remembered for resuming agents. */
+/** The maximum number of removed items remembered for resuming agents. */
 const maxGone = 1_000;
 
 /**
@@ -45,12 +45,14 @@ export class LogPipelineItems {
       add: (pipeline) => this.#changed(pipeline),
       update: (pipeline, old) => {
         // Ignore updates that leave the spec unchanged, such as the status changes that the agents write themselves.
-        if (JSON.stringify(pipeline.spec) !== JSON.stringify(old.spec)) this.#changed(pipeline, old);
+        if (JSON.stringify(pipeline.spec) === JSON.stringify(old.spec)) return;
+        this.#changed(pipeline, old);
+        const kept = new Set(itemsOf(pipeline));
+        this.#rememberGone(itemsOf(old).filter((item) => !kept.has(item)));
       },
       delete: (pipeline) => {
         this.#changed(pipeline);
-        if (this.#gone.size >= maxGone) this.#gone.clear();
-        for (const item of itemsOf(pipeline)) this.#gone.add(item);
+        this.#rememberGone(itemsOf(pipeline));
       },
     });
     void this.#informer.run(signal);
@@ -63,8 +65,8 @@ export class LogPipelineItems {
   }
 
   /**
-   * Returns the items for a node with pods in these namespaces, including the remembered items of deleted pipelines,
-   * which it may still hold.
+   * Returns the items for a node with pods in these namespaces, including the remembered items of deleted or edited
+   * pipelines, which it may still hold.
    */
   itemsFor(namespaces: ReadonlySet<string>): Item[] {
     const pipelines = this.#informer.list();
@@ -88,6 +90,11 @@ export class LogPipelineItems {
 
   get(namespace: string, name: string): TypedObject | undefined {
     return this.#informer.get(`${namespace}/${name}`);
+  }
+
+  #rememberGone(items: readonly Item[]): void {
+    if (items.length > 0 && this.#gone.size >= maxGone) this.#gone.clear();
+    for (const item of items) this.#gone.add(item);
   }
 
   #changed(pipeline: Stored, old: Stored = pipeline): void {
