@@ -20,6 +20,8 @@ interface Deletion {
   readonly actor: string;
   readonly sentMs: number;
   readonly propagationPolicy: string | undefined;
+  /** The UID precondition, which is recorded only for users' deletions. */
+  readonly uid: string | undefined;
 }
 
 export class Requests {
@@ -47,10 +49,11 @@ export class Requests {
     key: ObjectKey,
     sent: Promise<void>,
     propagationPolicy?: string,
+    uid?: string,
   ): Promise<void> {
     const storeKey = objectKey(resource, key.namespace, key.name);
     const open = this.#deletions.get(storeKey) ?? new Set();
-    const request = { actor, sentMs: this.#nowMs, propagationPolicy };
+    const request = { actor, sentMs: this.#nowMs, propagationPolicy, uid };
     this.#deletions.set(storeKey, open.add(request));
     await sent.catch((error: unknown) => {
       if (isDefinite(error)) open.delete(request);
@@ -64,11 +67,11 @@ export class Requests {
     return [...new Set(this.#recentDeletions(storeKey).map(({ actor }) => actor))];
   }
 
-  /** Whether a user's recent request to delete this key names the policy `Background` or `Foreground`. */
-  userCascades(storeKey: string): boolean {
+  /** Whether a user's recent request to delete this object names the policy `Background` or `Foreground`. */
+  userCascades(storeKey: string, objectUid: string): boolean {
     return this.#recentDeletions(storeKey).some(
-      ({ actor, propagationPolicy: policy }) =>
-        actor === 'user' && (policy === 'Background' || policy === 'Foreground'),
+      ({ actor, uid, propagationPolicy: policy }) =>
+        actor === 'user' && uid === objectUid && (policy === 'Background' || policy === 'Foreground'),
     );
   }
 

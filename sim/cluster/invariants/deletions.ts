@@ -96,7 +96,7 @@ export function checkDeletions(world: World): void {
     // As in Kubernetes, a later deletion with a cascading policy removes the orphan finalizer. The dependents that
     // still name the owner are then collected.
     const stopsOrphaning = before && hasFinalizer(before, 'orphan') && !(after && hasFinalizer(after, 'orphan'));
-    if (stopsOrphaning && requests.userCascades(key)) orphans.delete(uidOf(before));
+    if (stopsOrphaning && requests.userCascades(key, uidOf(before))) orphans.delete(uidOf(before));
     if (!before || !startsDeletion(change)) return;
     if (after && hasFinalizer(after, 'orphan'))
       orphans.set(uidOf(after), new Set(history.all().flatMap((one) => (isOwnedBy(one, after) ? uidOf(one) : []))));

@@ -21,6 +21,12 @@ const withoutProgress = (deployment: Deployment) =>
 
 const hasTimedOut = (deployment: Deployment) => progressOf(deployment)?.reason === 'ProgressDeadlineExceeded';
 
+/** Compares the times of the old and the new Progressing condition. Allows one second for their rounding. */
+function isPastDeadline(before: Deployment, after: Deployment): boolean {
+  const timeOf = (deployment: Deployment) => Date.parse(progressOf(deployment)?.lastUpdateTime ?? '');
+  return timeOf(after) - timeOf(before) >= ((after.spec?.progressDeadlineSeconds ?? 600) - 1) * 1_000;
+}
+
 export class Rest {
   readonly #world: World;
   /** The time of each Node's last write that changed only its heartbeat, by store key. */
@@ -56,6 +62,7 @@ export class Rest {
    */
   #isMissedDeadline({ before, after }: Change<Deployment>): boolean {
     if (!before || !after || hasTimedOut(before) || !hasTimedOut(after)) return false;
+    if (after.spec?.paused || !isPastDeadline(before, after)) return false;
     if (withoutProgress(before) !== withoutProgress(after)) return false;
     const { history } = this.#world;
     const sets = history.list(resources.replicaSets).filter((set) => isOwnedBy(set, after));

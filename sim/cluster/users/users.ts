@@ -106,6 +106,7 @@ export class Users extends Host {
           key,
           client.delete(resource, key, exact),
           options.propagationPolicy,
+          exact.preconditions.uid,
         ),
     );
   }
