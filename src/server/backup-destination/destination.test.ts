@@ -210,7 +210,7 @@ describe('init --from-backup', () => {
 
   test('a source without a repository changes nothing, and the output says so', async () => {
     const { saved, said } = await restore(bucket('old'), { bucket: bucket('old', 's3://empty/prod') });
-    expect([saved(), said]).toEqual([bucket('old'), expect.stringContaining('has no repository')]);
+    expect([saved(), said]).toEqual([bucket('old'), expect.stringContaining('has no volume backup repository')]);
   });
 
   test('restoring a backup that predates volume backups points to the volume repository in the same destination, if there is one', async () => {
