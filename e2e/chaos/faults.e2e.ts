@@ -153,7 +153,7 @@ function fill(file: string): void {
 test('rejects an unknown fault or an invalid duration with exit code 2', async () => {
   const wrong = await cluster.trimast('chaos', 'run', '--faults', 'kill,earthquake');
   expect(wrong.code).toBe(2);
-  expect(wrong.stderr).toContain('there is no fault "earthquake". There are: kill, ');
+  expect(wrong.stderr).toContain('there is no fault "earthquake" (valid values: kill, ');
   const duration = await cluster.trimast('chaos', 'run', '--duration', 'long');
   expect(duration.code).toBe(2);
   expect(duration.stderr).toContain('expected a duration such as 90s');
