@@ -19,15 +19,22 @@ test('doctor counts neither a damaged backup nor one of another epoch, and names
   };
   const members = [{ id: 1, apiAddress: '192.0.2.1:6443' }];
   const config = { clusterId: 'c1', epoch: 2, memberId: 1, members, tls: {}, backup: { to, schedule: '6h' } };
+  const host = masterHost(config as never, async () => []);
   const messages = async () => {
-    const backups = await masterHost(config as never, async () => []).backups!();
+    const backups = await host.backups!();
     return checkBackups([{ name: 'm1', backups, answeredAtMs: Date.now() } as never]).map(({ message }) => message);
   };
-  await write(1, 3);
+  const earlier = await write(1, 3);
   const damaged = await write(2, 1);
   writeFileSync(join(to, damaged), 'garbage');
   const named = expect.stringContaining(damaged);
   expect(await messages()).toEqual([expect.stringContaining('no intact backup of this epoch'), named]);
-  await write(2, 2);
+  const own = await write(2, 2);
   expect(await messages()).toEqual([expect.stringContaining('2.0 hours old'), named]);
+  // Backups of other epochs never expire, so they are read only once. Those of this epoch are read every time.
+  for (const name of [earlier, own]) writeFileSync(join(to, name), 'garbage');
+  expect(await messages()).toEqual([
+    expect.stringContaining('no intact backup of this epoch'),
+    expect.stringContaining('is damaged (and 1 more)'),
+  ]);
 });

@@ -11,6 +11,7 @@ import type { MasterConfig } from './config.ts';
 /** `current` returns the configuration with the current cluster settings applied. */
 export function masterHost(config: MasterConfig, nodes: () => Promise<readonly Node[]>, current = () => config): Host {
   const { name, dataDir, tls, clusterId, memberId, epoch = 1 } = config;
+  const epochs = new Map<string, number>();
   return {
     role: 'master',
     name,
@@ -29,7 +30,9 @@ export function masterHost(config: MasterConfig, nodes: () => Promise<readonly N
       const target = openTarget(backup?.to ?? defaultBackupsDir(dataDir), backup?.s3);
       const named = (await target.list()).flatMap((stored) => parseBackupName(stored.name) ?? []);
       const ofCluster = named.filter((one) => one.clusterId === clusterId);
-      const all = await readEpochs(target, ofCluster);
+      // Backups of other epochs never expire, so only those of this epoch are read again to detect damage.
+      const own = new Set([...epochs.keys()].filter((backupName) => epochs.get(backupName) === epoch));
+      const all = await readEpochs(target, ofCluster, epochs, own);
       const ignored = all.filter(
         (one) => one.epoch === 'damaged' || (typeof one.epoch === 'number' && one.epoch !== epoch),
       );
