@@ -4,13 +4,13 @@ import type { Holding } from '../../raft/index.ts';
 import type { Leadership, RaftStatus } from '../../raft/types.ts';
 import { watchForNextEpoch } from './next-epoch-watch.ts';
 
-const status = { memberId: 3, lastTerm: 2, lastIndex: 9, voters: [1, 2, 3], learners: [] } as unknown as RaftStatus;
+const status = { memberId: 3, lastTerm: 2, lastIndex: 9, learners: [] } as unknown as RaftStatus;
 
 /**
  * Runs the watch with the other masters' states that `say` returns for each second. `done` resolves to the watch's
  * action.
  */
-function watch(say: (second: number, proposed: number | undefined) => Record<number, Holding>) {
+function watch(say: (second: number, proposed: number | undefined) => Record<number, Holding>, voters = [1, 2, 3]) {
   const ending = new AbortController();
   const { promise, resolve } = Promise.withResolvers<string>();
   let second = 0;
@@ -25,7 +25,7 @@ function watch(say: (second: number, proposed: number | undefined) => Record<num
         listener = given;
         return () => undefined;
       },
-      status: async () => status,
+      status: async () => ({ ...status, voters }),
     },
     nameOf: (id) => `m${id}`,
     async ask() {
@@ -84,4 +84,18 @@ test('withdraws its proposal when a leader appears', async () => {
   await new Promise((resolve) => setTimeout(resolve, 20));
   expect(second()).toBeLessThanOrEqual(asked + 1);
   stop();
+});
+
+test.for([
+  ['all other', blank()],
+  ['most', { type: 'data', epoch: 1, end: { lastTerm: 2, lastIndex: 5 } }],
+] as const)('warns that %s masters have lost their data, according to their responses', async ([who, fifth]) => {
+  let warning: string | undefined;
+  const { watching, stop } = watch(() => {
+    warning ??= watching.problem();
+    return { 1: blank(), 2: blank(), 4: blank(), 5: fifth };
+  }, [1, 2, 3, 4, 5]);
+  await expect.poll(() => warning).toBeDefined();
+  stop();
+  expect(warning).toMatch(new RegExp(`^${who} masters have lost their data`));
 });

@@ -80,9 +80,10 @@ export function watchForNextEpoch(options: NextEpochOptions): NextEpochWatch {
     }
     sinceMs ??= nowMs();
     if (nowMs() - sinceMs >= afterMs) proposed ??= laterEpoch(Date.now(), epoch, ...epochsIn(others));
+    const lost = [...others.values()].some(({ type }) => type === 'data') ? 'most' : 'all other';
     tell(
       proposed === undefined
-        ? `all other masters have lost their data: if that lasts for ${afterMs / 1000} s, this master continues alone with its data`
+        ? `${lost} masters have lost their data: if that lasts for ${afterMs / 1000} s, this master continues alone with its data`
         : `this master is about to continue alone, and waits for ${plan.ids.map(nameOf).join(' and ')} to agree`,
     );
   };
