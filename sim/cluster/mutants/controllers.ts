@@ -34,7 +34,7 @@ export const controllerMutants: readonly Mutant[] = [
   },
   {
     name: 'silent-node-counts-as-off',
-    file: 'controllers/pod-gc/plan.ts',
+    file: 'controllers/shared/lost-nodes.ts',
     from: "key === 'node.kubernetes.io/out-of-service'",
     to: "key === 'node.kubernetes.io/out-of-service' || key === 'node.kubernetes.io/unreachable'",
   },

@@ -10,26 +10,16 @@ import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { confirm, reach } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
 import { noteDisruption } from '../shared/disruption.ts';
+import { DeletedLostNodes, isBeingCleanedUp, isOutOfService } from '../shared/lost-nodes.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { isFinished } from '../shared/pods.ts';
-import {
-  isBeingCleanedUp,
-  isOutOfService,
-  isUnassignedAndDeleted,
-  stopMarginMs,
-  stoppedByMs,
-  stopRequestedMs,
-  surplusTerminated,
-  wasLost,
-} from './plan.ts';
+import { isUnassignedAndDeleted, stopMarginMs, stoppedByMs, stopRequestedMs, surplusTerminated } from './plan.ts';
 
 const workers = 8;
 /** The default of Kubernetes' --terminated-pod-gc-threshold. */
 export const defaultTerminatedLimit = 12_500;
 /** The limit on terminated pods is checked again at most this often. */
 const terminatedCheckMs = 30_000;
-/** How long the deletion of a lost Node is remembered, at least. Its pods are normally removed within seconds. */
-const deletedLostMs = 600_000;
 
 const nodeIsGone = { reason: 'DeletionByPodGC', message: 'PodGC: node no longer exists' } as const;
 
@@ -42,14 +32,9 @@ export function podGcController(context: ControllerContext, options: PodGcOption
   const { terminatedLimit = defaultTerminatedLimit } = options;
   const loop = new ControlLoop<Pod>(context, { resource: resources.pods, kind: 'Pod' });
   loop.objects.addIndexer('node', ({ spec }) => (spec?.nodeName ? [spec.nodeName] : []));
-  /**
-   * Nodes that this leader saw deleted while they were lost, each with the monotonic time of the deletion. An
-   * entry only skips the wait for the agent, so losing it is safe.
-   */
-  const deletedLost = new Map<string, number>();
+  const deletedLost = new DeletedLostNodes(clock);
   const nodes = loop.watches<Node>(resources.nodes, ({ object, isGone }) => {
-    if (isGone && wasLost(object)) noteDeletedLost(object);
-    else deletedLost.delete(keyOf(object));
+    deletedLost.observe(object, isGone);
     return isGone || isOutOfService(object) ? loop.objects.byIndex('node', keyOf(object)) : [];
   });
   const isLeftBehind = (pod: Pod): boolean => {
@@ -82,12 +67,6 @@ export function podGcController(context: ControllerContext, options: PodGcOption
     },
     { concerns },
   );
-
-  function noteDeletedLost(node: Node): void {
-    const nowMs = clock.monotonicMs();
-    for (const [name, atMs] of deletedLost) if (nowMs - atMs >= deletedLostMs) deletedLost.delete(name);
-    deletedLost.set(keyOf(node), nowMs);
-  }
 
   /**
    * Whether the pod's Node was lost when it was deleted. First waits for the node cache to catch up with the pod's

@@ -1,27 +1,16 @@
 /** Identifies pods that no other component will remove. Pure. */
-import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
+import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { isFinished, podCondition } from '../shared/pods.ts';
+
+/** @deprecated Import it from `../shared/lost-nodes.ts`. */
+export { isOutOfService } from '../shared/lost-nodes.ts';
 
 /**
  * The time, beyond a pod's grace period, in which the agent of a deleted Node must learn of the pod's deletion and stop
  * it. It covers a change of leader and the agent's reconnection.
  */
 export const stopMarginMs = 40_000;
-
-/** Whether the node was lost or out of service, so that deleting its Node declares that the machine is off. */
-export function wasLost(node: Node): boolean {
-  const isSilent = node.status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'Unknown');
-  return isSilent === true || isOutOfService(node);
-}
-
-/**
- * Whether the pod is finished and still waits for its agent to confirm the deletion. The agent reports the final phase
- * when the containers exit, and confirms the deletion only after it has unmounted the pod's volumes.
- */
-export function isBeingCleanedUp(pod: Pod): boolean {
-  return isFinished(pod) && isDeleting(pod) && (pod.metadata?.deletionGracePeriodSeconds ?? 0) > 0;
-}
 
 /**
  * Returns when this controller requested that the agent stop the pod, or undefined if it has not. The time is stored in
@@ -53,16 +42,6 @@ export function surplusTerminated(pods: readonly Pod[], limit: number): Pod[] {
   return terminated
     .sort((a, b) => rank(a) - rank(b) || createdMs(a) - createdMs(b))
     .slice(0, Math.max(0, terminated.length - limit));
-}
-
-/**
- * Whether the node is not Ready and has the out-of-service taint, with which an operator confirms that it is off. Its
- * pods then count as stopped, and other pods may take their names and volumes. Pods on a merely silent node stay until
- * it returns or its Node is deleted.
- */
-export function isOutOfService({ spec, status }: Node): boolean {
-  const isReady = status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'True');
-  return !isReady && spec?.taints?.some(({ key }) => key === 'node.kubernetes.io/out-of-service') === true;
 }
 
 /** Whether the pod is terminating but was never bound, so that no agent will confirm that it has stopped. */

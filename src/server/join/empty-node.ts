@@ -10,8 +10,8 @@ import { claimNames } from '../../api/meta/pod-claims.ts';
 import { ApiError, isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
-import { isBeingCleanedUp, wasLost } from '../../controllers/pod-gc/plan.ts';
 import { gone } from '../../controllers/runtime/gone.ts';
+import { isBeingCleanedUp, wasLost } from '../../controllers/shared/lost-nodes.ts';
 import { isFinished } from '../../controllers/shared/pods.ts';
 import type { LeaveAnswer, LeaveRequest } from './types.ts';
 

@@ -10,12 +10,11 @@ import { isReason } from '../../../api/status.ts';
 import { resources } from '../../../api/types.ts';
 import { volumeInUse } from '../../../api/volume-binding/attachment.ts';
 import type { ReconcileResult } from '../../../client/work-queue.ts';
-import { evictOldest } from '../../../lib/cache/evict-oldest.ts';
-import { isBeingCleanedUp, wasLost } from '../../pod-gc/plan.ts';
 import type { ControllerContext } from '../../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../../runtime/control-loop.ts';
 import { gone } from '../../runtime/gone.ts';
 import { PendingWrites } from '../../runtime/pending-writes.ts';
+import { DeletedLostNodes, isBeingCleanedUp } from '../../shared/lost-nodes.ts';
 import { isDeleting } from '../../shared/owners.ts';
 import { claimsOf } from '../../storage-protection/plan.ts';
 import { isReady, releasedBy } from '../drivers/volumes-in-use.ts';
@@ -23,7 +22,6 @@ import { type AttachmentPlan, type AttachmentWorld, planAttachments } from './pl
 import { savedWaitMs, saveIntervalMs, waitAnnotation, waitToSave } from './saved-waits.ts';
 
 const workers = 8;
-const maxDeletedLost = 5_000;
 
 export function volumeAttachmentController(context: ControllerContext): Runnable {
   const { client, clock } = context;
@@ -55,20 +53,13 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
     loop.objects.byIndex('driver', object.metadata!.name!),
   );
   attachments.addIndexer('node', ({ spec }) => [spec.nodeName]);
-  /**
-   * Nodes that this leader saw deleted while they were unreachable or out of service. Their volumes are detached
-   * without the usual wait, so losing an entry only delays a detach.
-   */
-  const deletedLost = new Set<string>();
+  const deletedLost = new DeletedLostNodes(clock);
   const nodes = loop.watches<Node>(resources.nodes, (change) => {
     const { object, old, isGone } = change;
     if (old && !isGone && old.metadata?.uid === object.metadata?.uid)
       return releasedBy(change).flatMap((name) => loop.objects.byIndex('inUseAs', name));
-    const name = object.metadata!.name!;
-    if (isGone && wasLost(object)) deletedLost.add(name);
-    else deletedLost.delete(name);
-    evictOldest(deletedLost, maxDeletedLost);
-    return attachments.byIndex('node', name).map(({ spec }) => spec.source.persistentVolumeName);
+    deletedLost.observe(object, isGone);
+    return attachments.byIndex('node', object.metadata!.name!).map(({ spec }) => spec.source.persistentVolumeName);
   });
   const writes = new PendingWrites(attachments);
   loop.awaits(writes);

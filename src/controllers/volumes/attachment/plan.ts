@@ -5,7 +5,7 @@
 import type { Node, PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import { attachmentName, volumeInUse } from '../../../api/volume-binding/attachment.ts';
-import { isBeingCleanedUp } from '../../pod-gc/plan.ts';
+import { isBeingCleanedUp } from '../../shared/lost-nodes.ts';
 import { isFinished } from '../../shared/pods.ts';
 
 /** How long an unready or deleted node may keep a volume that none of its pods needs, as in Kubernetes. */
