@@ -12,6 +12,7 @@ import { type NodeData, readNodeData } from '../../client/node-data.ts';
 import { type ReconcileResult, runWorkers, WorkQueue } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../../controllers/runtime/context.ts';
 import type { Runnable } from '../../controllers/runtime/control-loop.ts';
+import { isBeingCleanedUp } from '../../controllers/shared/lost-nodes.ts';
 import { Slices } from '../../lib/async/time-slices.ts';
 import { KnownVolumes } from '../../scheduler/plugins/volume-binding/known-volumes.ts';
 import { isFinished } from '../../scheduler/pod-info.ts';
@@ -22,7 +23,7 @@ import { removeLost } from './lost-machines.ts';
 import { isLeaving } from './machines.ts';
 import { News } from './news.ts';
 import { type GrowthPlan, planGrowth } from './plan.ts';
-import { isEmpty, isTearingDown, waitsForRoom } from './pods.ts';
+import { isEmpty, waitsForRoom } from './pods.ts';
 import { Shrinking, type View } from './shrinking.ts';
 
 /** The EndpointSlice that lists the masters' addresses. */
@@ -80,7 +81,7 @@ export function nodeGroupController(
       add: (pod) => waitsForRoom(pod) && gather(),
       update(pod, old) {
         if (waitsForRoom(pod) && !waitsForRoom(old)) gather();
-        if (isFinished(pod) && (!isFinished(old) || (isTearingDown(old) && !isTearingDown(pod)))) left(pod);
+        if (isFinished(pod) && (!isFinished(old) || (isBeingCleanedUp(old) && !isBeingCleanedUp(pod)))) left(pod);
       },
       delete: left,
     });

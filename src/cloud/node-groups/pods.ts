@@ -1,5 +1,6 @@
 /** Pure predicates on pods for node group scaling. */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
+import { isBeingCleanedUp } from '../../controllers/shared/lost-nodes.ts';
 import { isFinished } from '../../scheduler/pod-info.ts';
 import { schedulerName } from '../../scheduler/pod-shape.ts';
 
@@ -33,15 +34,7 @@ export function waitsForRoom(pod: Pod): boolean {
  * Teardown is ignored on a silent node, whose agent may never confirm it.
  */
 export function isEmpty(pods: readonly Pod[], isNodeSilent = false): boolean {
-  return pods.every((pod) => isOfNode(pod) || (isFinished(pod) && (isNodeSilent || !isTearingDown(pod))));
-}
-
-/**
- * Whether the agent may still be unmounting the volumes of a deleted pod. The agent confirms the deletion with a grace
- * period of 0, after which only finalizers keep the pod.
- */
-export function isTearingDown({ metadata }: Pod): boolean {
-  return metadata?.deletionTimestamp !== undefined && metadata.deletionGracePeriodSeconds !== 0;
+  return pods.every((pod) => isOfNode(pod) || (isFinished(pod) && (isNodeSilent || !isBeingCleanedUp(pod))));
 }
 
 /**
