@@ -152,7 +152,7 @@ test('refuses a chunked document that exceeds the size limit', async () => {
   const object = await h.client.get<APIService>(apiServices, { name: `v1alpha1.${group}` });
   const remote = { name: 'api', namespace: 'default', port: 443, object } as RemoteService;
   const length = aggregator.fetch(remote, '/large', ending.signal).then(({ body }) => body.length);
-  await expect(length).rejects.toThrow('too large');
+  await expect(length).rejects.toThrow('larger than 33554432 bytes');
 });
 
 test('sends the user in identity headers, and clients cannot forge them', async () => {

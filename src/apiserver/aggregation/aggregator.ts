@@ -9,7 +9,7 @@ import type { Duplex } from 'node:stream';
 import { ApiError } from '../../api/status.ts';
 import { writeHeaderText } from '../../lib/http/header-text.ts';
 import { request as httpRequest } from '../../lib/http/node-http.ts';
-import { trustContext } from '../../lib/outgoing/index.ts';
+import { bodyOf, trustContext } from '../../lib/outgoing/index.ts';
 import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import { WatchSeats } from '../http/watch-seats.ts';
 import { forwardRequest, forwardUpgrade, type Upstream } from '../proxy/forward.ts';
@@ -86,7 +86,7 @@ export class Aggregator {
           .on('error', reject)
           .end();
       });
-      const body = await readDocument(answer);
+      const body = await bodyOf(answer, maxDocumentBytes);
       return { status: answer.statusCode ?? 0, contentType: answer.headers['content-type'] ?? '', body };
     } finally {
       socket.destroy();
@@ -115,22 +115,6 @@ export class Aggregator {
     });
     return { socket, host: `${servername}:${port}`, path, headers };
   }
-}
-
-/** @throws Error as soon as the declared or received length exceeds `maxDocumentBytes` */
-async function readDocument(response: IncomingMessage): Promise<Buffer> {
-  const check = (bytes: number) => {
-    if (bytes > maxDocumentBytes) throw new Error('the response of the aggregated API server is too large');
-  };
-  check(Number(response.headers['content-length'] ?? 0));
-  const chunks: Buffer[] = [];
-  let receivedBytes = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    receivedBytes += chunk.length;
-    check(receivedBytes);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
 }
 
 /** The default user for fetching documents. */

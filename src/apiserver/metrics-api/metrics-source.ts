@@ -3,7 +3,6 @@
  * one request per node. A node that does not respond is omitted.
  */
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
-import { ApiError } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -16,7 +15,7 @@ const cacheMs = 10_000;
 const answerTimeoutMs = 10_000;
 /** The limit on concurrent requests to agents. */
 const maxConcurrent = 50;
-/** A node's response is rejected if its Content-Length exceeds this. */
+/** A node's response is rejected if its body exceeds this. */
 const maxAnswerBytes = 16 * 1024 * 1024;
 
 export interface Selection {
@@ -118,10 +117,6 @@ export class MetricsSource {
       headers: {},
       signal: AbortSignal.timeout(answerTimeoutMs),
     });
-    if (Number(response.headers['content-length'] ?? 0) > maxAnswerBytes) {
-      response.destroy();
-      throw new ApiError('InternalError', `the usage summary of node "${name}" is too large`);
-    }
     return JSON.parse(String(await bodyOf(response, maxAnswerBytes))) as AgentSummary;
   }
 }

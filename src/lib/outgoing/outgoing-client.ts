@@ -224,14 +224,21 @@ function sendBody(asked: ClientRequest, body: Uint8Array): void {
 /**
  * Reads the whole body.
  *
- * @throws Error if it exceeds `maxBytes`
+ * @throws Error as soon as the received length, or a response's declared length, exceeds `maxBytes`
  */
 export async function bodyOf(answer: IncomingMessage, maxBytes: number): Promise<Buffer> {
+  const tooLarge = () => new Error(`the response body is larger than ${maxBytes} bytes`);
+  // A complete response, such as one to HEAD, may declare a body that it does not have. A request is not destroyed
+  // here, because its connection must still carry the refusal.
+  if (answer.statusCode && !answer.complete && Number(answer.headers['content-length']) > maxBytes) {
+    answer.destroy();
+    throw tooLarge();
+  }
   const chunks: Buffer[] = [];
   let size = 0;
   for await (const chunk of answer as AsyncIterable<Buffer>) {
     size += chunk.length;
-    if (size > maxBytes) throw new Error(`the response body is larger than ${maxBytes} bytes`);
+    if (size > maxBytes) throw tooLarge();
     chunks.push(chunk);
   }
   return Buffer.concat(chunks);

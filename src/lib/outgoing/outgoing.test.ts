@@ -223,3 +223,12 @@ test('header text round-trips as UTF-8, and invalid bytes become U+FFFD', () => 
   expect(readHeaderText(writeHeaderText('müller 张三'))).toBe('müller 张三');
   expect([writeHeaderText('jane'), readHeaderText('m\u00fcller')]).toEqual(['jane', 'm\ufffdller']);
 });
+
+test('bodyOf refuses a declared length above the limit without waiting for the body, except after HEAD', async () => {
+  const server = createPlainServer((_, response) => response.writeHead(200, { 'content-length': 101 }).flushHeaders());
+  const at = new URL(`http://127.0.0.1:${await serve(server)}/`);
+  await expect(ask({ env: {} }, at, { silenceMs: 2_000 })).rejects.toThrow('larger than 100 bytes');
+  const client = new OutgoingClient({ env: {} });
+  clients.push(client);
+  expect(await bodyOf(await client.send({ method: 'HEAD', url: at }), 100)).toHaveLength(0);
+});
