@@ -17,6 +17,8 @@ import { isHistory } from './select.ts';
 const volatileSpec = ['suspend', 'clusterIP', 'clusterIPs', 'volumeName', 'claimRef'];
 /** The types for which the warning advises deleting a changed copy, because that loses no other data. */
 const disposable = /^(configmaps|secrets|services|deployments\.apps|daemonsets\.apps|ingresses\.networking\.k8s\.io)$/;
+/** Findings are grouped by text, so a copy that several checks report with this one is listed once. */
+export const changedCopyText = 'These differ from their earlier copies. Delete a copy to have it made again';
 
 function contentOf({ apiVersion, metadata, status, spec, ...rest }: KubernetesObject): object {
   const own = (map: object = {}) =>
@@ -60,12 +62,10 @@ function hasChanged(copy: Copy, present: KubernetesObject): boolean {
 }
 
 export function checkChanges(copies: readonly Copy[], { source, target, options, findings }: PlanContext): void {
-  // `planMigration` uses the same text for ConfigMaps and Secrets, so that each is listed once.
-  const text = 'These differ from their earlier copies. Delete a copy to have it made again';
   for (const copy of copies) {
     const { id, item, present } = copy;
     if (!present || isHistory(item, source) || !hasChanged(copy, present)) continue;
-    if (disposable.test(item.type)) findings.add('warning', text, id);
+    if (disposable.test(item.type)) findings.add('warning', changedCopyText, id);
     else
       findings.add(
         'warning',

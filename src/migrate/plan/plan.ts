@@ -4,7 +4,7 @@ import type { Service } from '../../api/generated/types/core-v1.ts';
 import type { KubernetesObject } from '../../api/types.ts';
 import { claimType, classType, crdType, type Inventory, type Item, type MigrationOptions } from '../model.ts';
 import { addressFitter } from './addresses.ts';
-import { checkChanges } from './changes.ts';
+import { changedCopyText, checkChanges } from './changes.ts';
 import { backendsOf, checkCopies, checkReleases, withoutOrphanedWebhooks } from './checks.ts';
 import { isOurs, type PlanContext } from './context.ts';
 import { type Finding, Findings } from './findings.ts';
@@ -91,7 +91,7 @@ export function planMigration(
       return [];
     }
     if (present && ['configmaps', 'secrets'].includes(item.type) && hasOtherData(item.object, present))
-      findings.add('warning', 'These differ from their earlier copies. Delete a copy to have it made again', item.id);
+      findings.add('warning', changedCopyText, item.id);
     const transformed = transform(item, context);
     if (item.type === 'services' && !present) fitAddresses(item.id, transformed.object as Service);
     const stage = stageOf(item, transformed.object, backendNamespaces, context);

@@ -5,6 +5,7 @@
 import type { StoredForm } from '../../definition.ts';
 import type { HorizontalPodAutoscaler as V1 } from '../../generated/types/autoscaling-v1.ts';
 import type { MetricSpec, MetricStatus, HorizontalPodAutoscaler as V2 } from '../../generated/types/autoscaling-v2.ts';
+import { isRecord } from '../../patch/merge-patch.ts';
 import type { KubernetesObject } from '../../types.ts';
 import { defineKind, statusSubresource } from '../define.ts';
 import { horizontalPodAutoscalerDefinition } from './definition.ts';
@@ -108,7 +109,7 @@ export function toV2(object: V1): V2 {
     currentMetrics = [cpu, ...(currentMetrics ?? [])];
   }
   const conditions = parsed<NonNullable<V2['status']>['conditions']>(given?.[annotations.conditions], isObjectList);
-  const behavior = parsed<NonNullable<V2['spec']>['behavior']>(given?.[annotations.behavior], isObject);
+  const behavior = parsed<NonNullable<V2['spec']>['behavior']>(given?.[annotations.behavior], isRecord);
   const own = Object.entries(given ?? {}).filter(([name]) => !(Object.values(annotations) as string[]).includes(name));
   return {
     ...object,
@@ -139,10 +140,6 @@ function parsed<T extends object | undefined>(
   }
 }
 
-function isObject(value: unknown): boolean {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 function isObjectList(value: unknown): boolean {
-  return Array.isArray(value) && value.every(isObject);
+  return Array.isArray(value) && value.every(isRecord);
 }
