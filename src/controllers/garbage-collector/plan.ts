@@ -1,4 +1,5 @@
 /** Decides what the garbage collector does with one object, given its owners and dependents. Pure. */
+import type { Pod } from '../../api/generated/types/core-v1.ts';
 import type { OwnerReference } from '../../api/generated/types/meta-v1.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { isDeleting } from '../shared/owners.ts';
@@ -41,7 +42,7 @@ export function planGarbage({ object, owners, dependents }: GarbageObservation):
         ? { type: 'orphan-dependents', dependents }
         : { type: 'remove-finalizer', finalizer: orphanFinalizer };
     if (finalizers.includes(foregroundFinalizer)) {
-      const blocking = dependents.filter((dependent) => blocks(dependent, object));
+      const blocking = dependents.filter((dependent) => blocks(dependent, object) && !outlivesPod(dependent, object));
       if (blocking.length === 0) return { type: 'remove-finalizer', finalizer: foregroundFinalizer };
       return { type: 'visit-dependents', dependents: dependents.filter((dependent) => !isDeleting(dependent)) };
     }
@@ -82,6 +83,20 @@ function blocks(dependent: TypedObject, owner: TypedObject): boolean {
   return (dependent.metadata?.ownerReferences ?? []).some(
     ({ uid, blockOwnerDeletion }) => uid === owner.metadata?.uid && blockOwnerDeletion === true,
   );
+}
+
+/**
+ * Whether the dependent is a terminating claim that storage protection keeps until its owner, a pod that mounts it, is
+ * removed. The pod must not wait for such a claim, or both would stay forever. A scale-down with `whenScaled: Delete`
+ * creates this ownership. An ephemeral volume's claim does not count, because it is released once its pod has stopped.
+ */
+function outlivesPod(dependent: TypedObject, owner: TypedObject): boolean {
+  const { name, finalizers, ownerReferences = [] } = dependent.metadata ?? {};
+  if (!isDeleting(dependent) || !finalizers?.includes('kubernetes.io/pvc-protection')) return false;
+  const reference = ownerReferences.find(({ uid }) => uid === owner.metadata?.uid);
+  if (reference?.apiVersion !== 'v1' || reference.kind !== 'Pod') return false;
+  const { nodeName, volumes = [] } = (owner as Pod).spec ?? {};
+  return Boolean(nodeName) && volumes.some((volume) => volume.persistentVolumeClaim?.claimName === name);
 }
 
 /** Whether the object has the foreground or the orphan finalizer. */
