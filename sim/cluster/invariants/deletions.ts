@@ -40,7 +40,7 @@ export function checkDeletions(world: World): void {
    * The UIDs of owners whose foreground deletion has begun. A dependent without `blockOwnerDeletion` may still be
    * deleted after the owner's finalizer is gone.
    */
-  const inForeground = new Set<string>();
+  const wasInForeground = new Set<string>();
   /**
    * The UIDs of the StatefulSets and pods whose deletion also deletes their claims, according to a retention policy.
    */
@@ -62,12 +62,13 @@ export function checkDeletions(world: World): void {
   function reasonToKeep(object: TypedObject): string | undefined {
     const references = object.metadata?.ownerReferences ?? [];
     if (references.length === 0) return 'it has no owner';
-    for (const { uid, kind, name } of references) {
+    for (const { uid, kind, name, blockOwnerDeletion } of references) {
       const owner = history.withUid(uid);
       if (object.kind === 'PersistentVolumeClaim' && !takesClaims.has(uid))
         return `no retention policy lets it go with ${kind} ${name}`;
       if (orphans.get(uid)?.has(uidOf(object))) return `it was orphaned by ${kind} ${name}`;
-      if (owner && isOwnedBy(object, owner) && !inForeground.has(uid)) return `its owner ${describe(owner)} exists`;
+      if (!owner || !isOwnedBy(object, owner) || isWaiting(owner)) continue;
+      if (blockOwnerDeletion || !wasInForeground.has(uid)) return `its owner ${describe(owner)} exists`;
     }
     return undefined;
   }
@@ -92,7 +93,7 @@ export function checkDeletions(world: World): void {
 
   history.onChange((change) => {
     const { key, before, after } = change;
-    if (after && isDeleting(after) && hasFinalizer(after, 'foregroundDeletion')) inForeground.add(uidOf(after));
+    if (after && isWaiting(after)) wasInForeground.add(uidOf(after));
     // As in Kubernetes, a later deletion with a cascading policy removes the orphan finalizer. The dependents that
     // still name the owner are then collected.
     const stopsOrphaning = before && hasFinalizer(before, 'orphan') && !(after && hasFinalizer(after, 'orphan'));
@@ -113,6 +114,11 @@ export function checkDeletions(world: World): void {
     const user = history.pods.find((pod) => claimsOf(pod).includes(pathOf(before)) && pod.status?.phase === 'Running');
     if (user) world.violation('volume in use', `${describe(before)} is removed while ${describe(user)} runs`);
   });
+}
+
+/** Whether the owner is in foreground deletion and still waits for its dependents. */
+function isWaiting(owner: TypedObject): boolean {
+  return isDeleting(owner) && hasFinalizer(owner, 'foregroundDeletion');
 }
 
 /** Whether the changed object's namespace or CustomResourceDefinition is being deleted. */
