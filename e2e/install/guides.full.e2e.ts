@@ -33,8 +33,8 @@ const notRun: Readonly<Record<string, string>> = {
   './trimast package': 'support/packages.ts runs it, with a version and a directory for tests',
   'trimast package': 'the same',
   './trimast package --format rpm,image': 'these hosts need neither',
-  'dnf install ./trimast-0.2.0-1.x86_64.rpm': 'these hosts run Debian',
-  'docker load -i trimast-0.2.0-linux-x64.image.tar': 'these hosts have no Docker',
+  'dnf install ./trimast-0.3.0-1.x86_64.rpm': 'these hosts run Debian',
+  'docker load -i trimast-0.3.0-linux-x64.image.tar': 'these hosts have no Docker',
   'trimast master-user root': 'install/master-user.full.e2e.ts runs it',
   'npm install -g': 'needs a registry for the dependencies',
   'npm pack': 'only makes the file for "npm install -g"',
@@ -64,6 +64,7 @@ let hasFailed = false;
 
 const built = (pattern: RegExp) => join(shared, readdirSync(shared).find((name) => pattern.test(name))!);
 const oldPackage = () => ({ './trimast_0.2.0_amd64.deb': built(/_1\.0_.*\.deb$/) });
+const firstPackage = () => ({ './trimast_0.3.0_amd64.deb': built(/_1\.0_.*\.deb$/) });
 const newPackage = { './trimast_0.3.0_amd64.deb': join(shared, 'next.deb') };
 const onEach = (names: readonly string[], action: (name: string) => Promise<unknown>) => Promise.all(names.map(action));
 const trimast = (name: string, ...args: string[]) => machines.get(name).must('trimast', ...args);
@@ -184,12 +185,12 @@ describe('the guides', { timeout: 900_000 }, () => {
   procedure('install the packages', async () => {
     const archive = built(/\.tar\.gz$/);
     const unpack = guides.packages.script('Install the packages', 4, {
-      'trimast-0.2.0-linux-x64.tar.gz': archive,
-      '/opt/trimast-0.2.0-linux-x64': `/opt/${archive.slice(shared.length + 1, -'.tar.gz'.length)}`,
+      'trimast-0.3.0-linux-x64.tar.gz': archive,
+      '/opt/trimast-0.3.0-linux-x64': `/opt/${archive.slice(shared.length + 1, -'.tar.gz'.length)}`,
     });
     await Promise.all([
-      onEach(masters, (name) => shell(name, guides.packages.script('Install the packages', 1, oldPackage()))),
-      shell('spare', guides.packages.script('Install the packages', 2, oldPackage())),
+      onEach(masters, (name) => shell(name, guides.packages.script('Install the packages', 1, firstPackage()))),
+      shell('spare', guides.packages.script('Install the packages', 2, firstPackage())),
       shell('w1', unpack),
     ]);
   });

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { bundleProgram, placesInPackage } from './bundle.ts';
+import { bundleProgram, placesInPackage, repository } from './bundle.ts';
 
 test('rewrites paths relative to import.meta so that they resolve in the package', () => {
   const started: string[] = [];
@@ -33,6 +33,8 @@ test('the bundled program runs without the sources and node_modules', async () =
     const run = (...args: string[]) =>
       execFileSync(process.execPath, [join(folder, 'main.mjs'), ...args], { encoding: 'utf8' });
     expect(run('version')).toMatch(/^trimast \d/);
+    const head = execFileSync('git', ['-C', repository, 'rev-parse', 'HEAD'], { encoding: 'utf8' }).trim();
+    expect(run('version')).toMatch(new RegExp(`^commit ${head}(-dirty)?$`, 'm'));
     expect(run('help')).toContain('high');
     expect(run('pki', 'init', '--pki', join(folder, 'pki'))).toContain('ca.crt');
     expect(readFileSync(join(folder, 'src/api/generated/descriptions.json'), 'utf8')).toContain('core.v1.PodSpec');

@@ -15,7 +15,9 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import { type OutputChunk, rolldown } from 'rolldown';
 import { buildPages } from '../../src/cli/dashboard/build-pages.ts';
 import { leftOut, narrow } from '../../src/cli/host/member-program.ts';
+import { checkoutCommit } from '../../src/lib/process/checkout-commit.ts';
 import { collectLicenses } from './licenses.ts';
+import { must } from './run.ts';
 
 export const repository = resolve(import.meta.dirname, '../..');
 const entries = ['src/cli/main.ts', 'src/cli/member-main.ts'];
@@ -44,9 +46,20 @@ export async function bundleProgram(folder: string, version?: string): Promise<v
   for (const file of whole) write(await bundle([file], whole));
   for (const file of globSync(data, { cwd: repository })) cpSync(join(repository, file), join(folder, file));
   const { name, version: own, license } = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8'));
-  const about = { name, version: version ?? own, license, type: 'module' };
+  const about = { name, version: version ?? own, commit: await sourceCommit(), license, type: 'module' };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(about)}\n`);
   writeFileSync(join(folder, 'LICENSES.txt'), collectLicenses(modules));
+}
+
+/** Returns the commit of the sources, marked if they differ from it, or undefined if they are not a checkout. */
+async function sourceCommit(): Promise<string | undefined> {
+  const commit = checkoutCommit(repository);
+  if (commit === undefined) return undefined;
+  // Without Git, or in another user's checkout, nothing shows that the sources are those of the commit.
+  const changes = await must('git', ['-C', repository, '--no-optional-locks', 'status', '--porcelain']).catch(
+    () => '?',
+  );
+  return changes === '' ? commit : `${commit}-dirty`;
 }
 
 /**

@@ -6,7 +6,7 @@ import { AbstractStartedContainer, GenericContainer } from 'testcontainers';
  * worker.
  */
 export declare class TrimastContainer extends GenericContainer {
-  /** `image` names an image built by `trimast package --format image`, such as `trimast:0.2.0`. */
+  /** `image` names an image built by `trimast package --format image`, such as `trimast:0.3.0`. */
   constructor(image: string);
   withMasters(count: number): this;
   withWorkers(count: number): this;

@@ -3,10 +3,11 @@
  * installed build.
  */
 import { readFileSync, statSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { flushLog } from '../logger.ts';
 import { optionsForRestart } from '../runtime-tuning/runtime-flags.ts';
+import { checkoutCommit } from './checkout-commit.ts';
 
 /**
  * The source file of the entry point for cluster members. In a Git checkout, members run from a bundle built from this
@@ -19,6 +20,13 @@ const packageFile = new URL('../../../package.json', import.meta.url);
 
 /** The version in package.json at startup. */
 export const programVersion: string = installedVersion();
+
+/**
+ * The commit at startup: the one that a package was built from, or a checkout's HEAD. It ends in `-dirty` if the
+ * package was built with uncommitted changes. An npm installation has none.
+ */
+export const programCommit: string | undefined =
+  readManifest().commit ?? checkoutCommit(dirname(fileURLToPath(packageFile)));
 
 export interface ProgramState {
   /** The version of the running program. */
@@ -40,7 +48,11 @@ export function programState(): ProgramState {
 }
 
 function installedVersion(): string {
-  return (JSON.parse(readFileSync(packageFile, 'utf8')) as { version: string }).version;
+  return readManifest().version;
+}
+
+function readManifest(): { readonly version: string; readonly commit?: string } {
+  return JSON.parse(readFileSync(packageFile, 'utf8'));
 }
 
 /**
