@@ -100,3 +100,31 @@ it.each([
 ] as const)('plans the action for an object with %s', (_, it, itsOwners, dependents, expected) => {
   expect(planGarbage({ object: it, owners: itsOwners, dependents: [...dependents] })).toEqual(expected);
 });
+
+/** Plans the foreground deletion of a bound pod that owns and mounts a terminating claim, with the given changes. */
+function planPodWithClaim({ claim = {}, owner = {}, spec = {} }) {
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'd' } }];
+  const pod = { ...deleting('foregroundDeletion'), spec: { nodeName: 'n1', volumes, ...spec } };
+  const owned = dependent(true, {
+    deletionTimestamp: '2026-01-01T00:00:00Z',
+    finalizers: ['kubernetes.io/pvc-protection'],
+    ownerReferences: [{ ...reference('o', true), kind: 'Pod', ...owner }],
+    ...claim,
+  });
+  return planGarbage({ object: pod, owners: [], dependents: [owned] }).type;
+}
+
+it('does not let a pod wait for a terminating claim that it owns and mounts', () => {
+  expect(planPodWithClaim({})).toBe('remove-finalizer');
+});
+
+it.each([
+  ['the claim is not terminating', { claim: { deletionTimestamp: undefined } }],
+  ['another finalizer holds the claim', { claim: { finalizers: ['example.com/archive'] } }],
+  ['the owner is not a pod', { owner: { kind: 'Database' } }],
+  ['the owner is a Pod of another API group', { owner: { apiVersion: 'example.com/v1' } }],
+  ['the pod is not bound', { spec: { nodeName: undefined } }],
+  ['the pod mounts another claim', { claim: { name: 'other' } }],
+])('lets an owner wait for its claim if %s', (_, changes) => {
+  expect(planPodWithClaim(changes)).toBe('visit-dependents');
+});

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { ManualClock } from '../../lib/clock.ts';
-import { DeletedLostNodes } from './lost-nodes.ts';
+import { DeletedLostNodes, isBeingCleanedUp } from './lost-nodes.ts';
 
 const node = (name: string, status: string): Node => ({
   metadata: { name },
@@ -26,4 +26,12 @@ test('DeletedLostNodes forgets the oldest Nodes above its limit, and any Node af
   expect([lost.has('n0'), lost.has('n5000')]).toEqual([false, true]);
   clock.advance(1);
   expect(lost.has('n5000')).toBe(false);
+});
+
+test('a finished, deleted pod is being cleaned up until its grace period is 0', () => {
+  const pod = (deletionGracePeriodSeconds?: number) => ({
+    metadata: { deletionTimestamp: '2026-01-01T00:00:00Z', deletionGracePeriodSeconds },
+    status: { phase: 'Failed' },
+  });
+  expect([30, undefined, 0].map((seconds) => isBeingCleanedUp(pod(seconds)))).toEqual([true, true, false]);
 });
