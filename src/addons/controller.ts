@@ -14,6 +14,7 @@ import { applyObject, type Wanted } from './apply.ts';
 import { type ClusterObjects, resourceOf } from './cluster-objects.ts';
 import { failure, objectProblem, type Problem, podProblem, waiting } from './health.ts';
 import { helmGroup } from './helm/types.ts';
+import { heldRevision } from './held-revision.ts';
 import { fallbackMessage, planImage, previousImageOf } from './image-fallback.ts';
 import { describe, extendInventory, groupOf, identityOf, ownerOf, referenceTo, stageOf, stages } from './plan.ts';
 import { prune } from './prune.ts';
@@ -27,6 +28,7 @@ import {
   type InventoryEntry,
   type Manifest,
   pruneFinalizer,
+  type RevisionHold,
 } from './types.ts';
 
 const workers = 2;
@@ -47,15 +49,18 @@ export class AddonController implements Runnable {
   readonly #loop: ControlLoop<Addon>;
   readonly #cluster: ClusterObjects;
   readonly #builtIns: readonly BuiltInAddon[];
+  readonly #hold: RevisionHold | undefined;
   readonly #pods: Informer<Pod>;
   readonly #watched = new WeakSet<object>();
-  /** The rendered manifests of each add-on, valid for one UID and generation. */
+  /** The rendered manifests of each add-on, valid for one UID, generation and state of the hold. */
   readonly #rendered = new Map<string, { readonly version: string; readonly rendered: Rendered }>();
 
-  constructor(context: ControllerContext, cluster: ClusterObjects, builtIns: readonly BuiltInAddon[]) {
+  constructor(context: ControllerContext, cluster: ClusterObjects, builtIns: readonly BuiltInAddon[], hold?: RevisionHold) {
     this.#cluster = cluster;
     this.#builtIns = builtIns;
     this.#loop = new ControlLoop<Addon>(context, { resource: addonResource, kind: 'Addon' });
+    this.#hold = hold;
+    hold?.onChange(context.signal, () => this.#loop.wake(this.#loop.objects.list()));
     const unready = () => this.#loop.objects.list().filter(({ status }) => status?.phase !== 'Ready');
     this.#loop.watches(customResourceDefinitions, unready);
     this.#pods = this.#loop.watches<Pod>(resources.pods, ({ object }) => {
@@ -176,10 +181,12 @@ export class AddonController implements Runnable {
 
   async #render(addon: Addon): Promise<Rendered> {
     const { name = '', uid, generation } = addon.metadata!;
-    const version = `${uid}/${generation}`;
+    const isHeld = this.#hold?.isOn() ?? false;
+    const version = `${uid}/${generation}/${isHeld}`;
     const cached = this.#rendered.get(name);
     if (cached?.version === version) return cached.rendered;
-    const rendered = await render(this.#cluster.client, this.#builtIns, addon);
+    const builtIns = isHeld ? this.#builtIns.map((one) => heldRevision(one, addon)) : this.#builtIns;
+    const rendered = await render(this.#cluster.client, builtIns, addon);
     this.#rendered.set(name, { version, rendered });
     return rendered;
   }

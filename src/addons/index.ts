@@ -8,11 +8,12 @@ import { ClusterObjects } from './cluster-objects.ts';
 import { AddonController } from './controller.ts';
 import { HelmController } from './helm/controller.ts';
 import { helmResources } from './helm/types.ts';
-import { addonResource, type BuiltInAddon } from './types.ts';
+import { addonResource, type BuiltInAddon, type RevisionHold } from './types.ts';
 
 export interface AddonsOptions {
   readonly optionalKinds?: OptionalKinds | undefined;
   readonly builtIns?: readonly BuiltInAddon[] | undefined;
+  readonly hold?: RevisionHold | undefined;
 }
 
 /** Starts the add-on controllers, which run until the context's signal aborts. */
@@ -25,8 +26,8 @@ export async function startAddons(context: ControllerContext, options: AddonsOpt
     return new ClusterObjects(context.client, builtInKinds, () => custom.list());
   };
   const addons = (served: ControllerContext) =>
-    new AddonController(served, cluster(), options.builtIns ?? builtInAddons);
-  const charts = (served: ControllerContext) => new HelmController(served, cluster());
+    new AddonController(served, cluster(), options.builtIns ?? builtInAddons, options.hold);
+  const charts = (served: ControllerContext) => new HelmController(served, cluster(), options.hold);
   await whileServed(context, custom, [addonResource], addons).run();
   await whileServed(context, custom, [addonResource, ...Object.values(helmResources)], charts).run();
 }

@@ -55,6 +55,11 @@ export interface BuiltInAddon {
   /** The default of the option `image` in each earlier revision. Add an entry whenever that default changes. */
   readonly earlierImages?: Readonly<Record<number, string>>;
   /**
+   * The revision of the previous release, which stays in use during a trial upgrade. It must render the same pod
+   * templates as that release, so that neither the trial nor a rollback restarts a pod.
+   */
+  readonly previous?: Pick<BuiltInAddon, 'revision' | 'render'>;
+  /**
    * Returns the manifests, in any order. Must be pure. Every option is present, as an empty string if it has no value.
    */
   render(options: OptionValues): readonly Manifest[];
@@ -63,6 +68,12 @@ export interface BuiltInAddon {
    * `Failed=True` count as problems.
    */
   customProblem?(object: TypedObject): Problem | undefined;
+}
+
+/** Tells whether a trial upgrade keeps the built-in add-ons at their previous revisions. */
+export interface RevisionHold {
+  isOn(): boolean;
+  onChange(signal: AbortSignal, callback: () => void): void;
 }
 
 export interface AddonSpec {

@@ -5,6 +5,8 @@ import { defaultQuota, memoryPart, type Quota, reservedBytes } from '../store/qu
 import type { MasterConfig } from './config.ts';
 import type { MemoryLimits } from './space/space-limit.ts';
 
+export { quotaForMemory } from '../store/quota.ts';
+
 /**
  * The part of the heap limit that is reserved for the young generation, code, schemas, fixed-size caches and a new
  * leader's list pages.

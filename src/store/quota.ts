@@ -37,10 +37,15 @@ const heapPart = 0.6;
 const heapBytesPerVersion = 130;
 const heapBytesPerKey = 150;
 
+/** Returns the default quota in bytes of a master that may use `memoryBytes`. */
+export function quotaForMemory(memoryBytes: number): number {
+  const fittingBytes = Math.floor((memoryBytes - reservedBytes) * memoryPart);
+  return Math.min(maxDefaultQuotaBytes, Math.max(minDefaultQuotaBytes, fittingBytes));
+}
+
 export function defaultQuota(): Quota {
-  const fittingBytes = Math.floor((memoryLimitBytes() - reservedBytes) * memoryPart);
   return {
-    bytes: Math.min(maxDefaultQuotaBytes, Math.max(minDefaultQuotaBytes, fittingBytes)),
+    bytes: quotaForMemory(memoryLimitBytes()),
     heapBytes: Math.floor(getHeapStatistics().heap_size_limit * heapPart),
   };
 }

@@ -62,6 +62,8 @@ export const helm: BuiltInAddon = {
   description: "Installs charts from k3s' HelmChart objects",
   revision: 2,
   earlierImages: { 1: 'docker.io/alpine/helm:4.2.0' },
+  // The objects run no pods, and the previous release applies its own again after a rollback.
+  previous: { revision: 1, render: () => objects },
   options: {
     image: {
       description: 'an image with Helm 4 on its PATH',

@@ -61,6 +61,19 @@ export function traefikArguments(
     `--providers.kubernetesGateway.statusAddress.service.namespace=${service.namespace}`,
     `--providers.kubernetesGateway.statusAddress.service.name=${service.name}`,
   ];
+  return withExtra(own, extra);
+}
+
+/** Returns the flags of the add-on's revision 1, in their original order. */
+export const firstTraefikArguments: typeof traefikArguments = (service, configDirectory, extra) => {
+  const own = traefikArguments(service, configDirectory, []).flatMap((flag) => {
+    if (flag.endsWith('.asDefault=true')) return [flag, flag.replace('asDefault=true', 'http.middlewares=retry@file')];
+    return flag.replace(`dialTimeout=${dialTimeout}`, 'dialTimeout=500ms');
+  });
+  return withExtra(own, extra);
+};
+
+function withExtra(own: readonly string[], extra: readonly string[]): string[] {
   const nameOf = (flag: string) => flag.split('=')[0]!.toLowerCase();
   const replaced = new Set(extra.map(nameOf));
   return [...own.filter((flag) => !replaced.has(nameOf(flag))), ...extra];

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import type { BuiltInAddon, Manifest, OptionValues } from '../types.ts';
 import { traefikRules } from './ingress-rules.ts';
-import { dynamicConfiguration, ports, terminationGraceSeconds, traefikArguments } from './ingress-settings.ts';
+import { dynamicConfiguration, firstTraefikArguments, ports, terminationGraceSeconds, traefikArguments } from './ingress-settings.ts';
 
 const namespace = 'trimast-ingress';
 const name = 'traefik';
@@ -45,19 +45,24 @@ export const ingress: BuiltInAddon = {
       expected: 'flags such as --log.level=DEBUG, separated by spaces',
     },
   },
-  render: (options) => [
+  render: (options) => manifests(options, traefikArguments),
+  previous: { revision: 1, render: (options) => manifests(options, firstTraefikArguments) },
+};
+
+function manifests(options: OptionValues, flags: typeof traefikArguments): Manifest[] {
+return [
     ...definitionsIn(readFileSync(new URL('../../api/generated/gateway-api-crds.json', import.meta.url), 'utf8')),
     ...definitionsIn(readFileSync(new URL('../../api/generated/traefik-crds.json', import.meta.url), 'utf8')),
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } },
     ...access,
     { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { 'trimast.yaml': JSON.stringify(dynamicConfiguration) } },
     service,
-    daemonSet(options),
+    daemonSet(options, flags),
     ingressClass(options),
     ...gateway,
     readinessRoute,
-  ],
-};
+];
+}
 
 const definitionsIn = (json: string) => (JSON.parse(json) as { definitions: Manifest[] }).definitions;
 
@@ -131,12 +136,12 @@ const readinessRoute: Manifest = {
   },
 };
 
-function daemonSet({ image, nodes, args = '' }: OptionValues): Manifest {
+function daemonSet({ image, nodes, args = '' }: OptionValues, flags: typeof traefikArguments): Manifest {
   const container = {
     name,
     image,
     command: ['traefik'],
-    args: traefikArguments({ namespace, name }, configDirectory, args.split(/\s+/).filter(Boolean)),
+    args: flags({ namespace, name }, configDirectory, args.split(/\s+/).filter(Boolean)),
     ports: Object.entries(ports).map(([port, containerPort]) => ({ name: port, containerPort })),
     // The Ingress and Gateway API providers start together with the probed CRD provider. Requiring two successes gives
     // them time to finish.

@@ -16,7 +16,8 @@ import { sha256 } from '../bundle.ts';
 import type { ClusterObjects } from '../cluster-objects.ts';
 import { failure, type Problem, podProblem, waiting } from '../health.ts';
 import { ownerOf } from '../plan.ts';
-import { type Addon, AddonError, addonResource, systemNamespace } from '../types.ts';
+import { type Addon, AddonError, addonResource, systemNamespace , type RevisionHold } from '../types.ts';
+import { heldRevision } from '../held-revision.ts';
 import { type HelmCommand, installCommand, secretNamesOf, uninstallCommand } from './command.ts';
 import { ensureGuard, guardedAnnotation, guardResources, removeGuard } from './guard.ts';
 import { helmJob, inputSecret, jobNameOf, stateOfJob } from './job.ts';
@@ -60,6 +61,7 @@ const background = { propagationPolicy: 'Background' } as const;
 export class HelmController implements Runnable {
   readonly #loop: ControlLoop<HelmChart>;
   readonly #cluster: ClusterObjects;
+  readonly #hold: RevisionHold | undefined;
   readonly #addons: Informer<Addon>;
   readonly #definitions: Informer<TypedObject>;
   readonly #configs: Informer<HelmChartConfig>;
@@ -70,10 +72,11 @@ export class HelmController implements Runnable {
    */
   readonly #newGuards = new Map<string, { readonly id: string; readonly sinceMs: number }>();
 
-  constructor(context: ControllerContext, cluster: ClusterObjects) {
+  constructor(context: ControllerContext, cluster: ClusterObjects, hold?: RevisionHold) {
     const loop = new ControlLoop<HelmChart>(context, { resource: helmResources.charts, kind: 'HelmChart' });
     this.#loop = loop;
     this.#cluster = cluster;
+    this.#hold = hold;
     this.#definitions = loop.watches(customResourceDefinitions);
     this.#configs = loop.watches<HelmChartConfig>(helmResources.configs, ({ object }) => [keyOf(object)]);
     this.#addons = loop.watches<Addon>(addonResource, ({ object }) =>
@@ -129,8 +132,9 @@ export class HelmController implements Runnable {
       await this.#loop.patch(chart, { metadata: { resourceVersion, finalizers: [...finalizers, uninstallFinalizer] } });
       return undefined;
     }
+    const { options } = this.#hold?.isOn() ? heldRevision(helm, addon) : helm;
     try {
-      return await this.#advance(chart, addon.spec.options?.image || helm.options.image!.default!);
+      return await this.#advance(chart, addon.spec.options?.image || options.image!.default!);
     } catch (error) {
       const isRefused = error instanceof ApiError && ['Invalid', 'Forbidden', 'BadRequest'].includes(error.reason);
       if (!isRefused && !(error instanceof AddonError)) throw error;

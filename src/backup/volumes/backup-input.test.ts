@@ -57,3 +57,9 @@ test('a longer pause is allowed only if the policy has no limitPause and the cla
   const notes = (policy: typeof released) => healthOf({ policy, backups: [] }, 0)?.notes;
   expect([notes(released), notes(strict)]).toEqual([[expect.stringContaining('enable --limit-pause')], undefined]);
 });
+
+test('during a trial upgrade, a live backup fails and says to finalize, and other backups go on', () => {
+  const pods = [podWith(running)];
+  expect(() => backupInputOf(live, pods, undefined, true)).toThrow('trimast upgrade --finalize');
+  expect(backupInputOf(claimWith({}), pods, undefined, true).hooks).toHaveLength(1);
+});

@@ -13,12 +13,13 @@ export interface BackupInput {
  * `pods` are the pods that use the claim on the volume's node. A snapshot is safe without its hooks, but a `live`
  * backup would hold a stale dump.
  *
- * @throws Error for invalid settings, or for a `live` backup that would miss a hook
+ * @throws Error for invalid settings, or for a `live` backup that would miss a hook or is due during a trial upgrade
  */
 export function backupInputOf(
   claim: PersistentVolumeClaim,
   pods: readonly Pod[],
   policy?: VolumeBackupPolicy,
+  isOnTrial = false,
 ): BackupInput {
   const hasOwnLimit = claim.metadata?.annotations?.[sourceAnnotations.maxPause] !== undefined;
   const source = { ...sourceOptionsOf(claim), mayPauseLonger: !hasOwnLimit && !policy?.spec.limitPause };
@@ -27,6 +28,11 @@ export function backupInputOf(
   // Without pods, back up the whole volume in the default mode. It may still be mounted, and `live` mode would then
   // read it without running a hook.
   if (pods.length === 0) return { hooks, source: { ...source, consistency: undefined, directory: undefined } };
+  if (isOnTrial)
+    throw new Error(
+      'live backups are held back during a trial upgrade, because the earlier version would take them for whole volumes: ' +
+        `finalize the upgrade with "trimast upgrade --finalize", or remove the claim's annotation ${sourceAnnotations.consistency}`,
+    );
   const [stopped] = stoppedHooksOf(pods);
   if (stopped)
     throw new Error(

@@ -71,7 +71,7 @@ export async function runBackup(
       repository,
       volumeId,
       claim: facts,
-      ...backupInputOf(claim, here, policy),
+      ...backupInputOf(claim, here, policy, context.isOnTrial?.()),
     };
   };
   const id = `backup-${uid}-${Date.parse(startedAt)}`;

@@ -16,6 +16,8 @@ export interface VolumeBackupContext {
   readonly endpointOf: (node: Node) => JobRequests['pull']['source'];
   /** This cluster's identity: see `ownership.ts`. */
   readonly cluster?: string | undefined;
+  /** Whether a trial upgrade may be rolled back to a version that ignores completion records. */
+  readonly isOnTrial?: (() => boolean) | undefined;
   readonly signal: AbortSignal;
   readonly clock: Clock;
   readonly logger: Logger;

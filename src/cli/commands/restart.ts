@@ -32,16 +32,18 @@ export async function restart(name: string, options: DirOption): Promise<void> {
 
 /**
  * Restarts the masters, then the agents and the load balancer, with the code that runs this command. Pods keep running.
+ * `prepare` runs under the cluster's lock, after the configurations are validated and before the first member stops.
  */
-export async function restartAll({ cluster, paths }: Pick<FolderCluster, 'cluster' | 'paths'>): Promise<void> {
+export async function restartAll({ cluster, paths }: Pick<FolderCluster, 'cluster' | 'paths'>, prepare?: () => Promise<void>): Promise<void> {
   const members = (['master', 'agent', 'lb'] as const).flatMap((kind) => membersOfKind(cluster, kind));
-  await restartMembers(cluster, paths, () => members);
+  await restartMembers(cluster, paths, () => members, prepare);
 }
 
 async function restartMembers(
   cluster: Cluster,
   paths: ClusterPaths,
   which: () => readonly Member[] | Promise<readonly Member[]>,
+  prepare?: () => Promise<void>,
 ): Promise<void> {
   requireRights(cluster);
   await withLock(paths.lockFile, async () => {
@@ -51,6 +53,7 @@ async function restartMembers(
     try {
       if (members.some((member) => member.kind === 'master')) await refuseWithoutQuorum(cluster, members, statuses);
       await prepareProgram();
+      await prepare?.();
       const leader = leaderOf((await statuses.askAll()).values())?.name;
       const masters = leaderLast(
         members.filter(({ kind }) => kind === 'master'),

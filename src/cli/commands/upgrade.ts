@@ -1,31 +1,139 @@
 /**
- * `trimast upgrade`: restarts the masters and workers so that they run the newly installed package or checkout. It
- * stops at the first failure.
+ * `trimast upgrade`: checks the cluster, takes a backup, and restarts the masters and workers so that they run the
+ * newly installed package or checkout. It stops at the first failure.
  */
-import { CliError } from '../cli-error.ts';
+import { HttpClient } from '../../client/http-client.ts';
+import { programVersion } from '../../lib/process/program.ts';
+import { levels } from '../../server/cluster-version/levels.ts';
+import { describeTrial, type TrialRecord } from '../../server/cluster-version/trial-record.ts';
+import { CliError, describeError } from '../cli-error.ts';
+import { MachinePaths } from '../install/machine-paths.ts';
 import { parseLife } from '../install/token-life.ts';
+import { loadCluster, saveCluster } from '../local-cluster/cluster-file.ts';
+import { checkConfig } from '../local-cluster/components/check-config.ts';
+import { withLock } from '../local-cluster/lock.ts';
 import { Progress } from '../progress.ts';
-import { type ClusterOptions, reachCluster } from '../reach/index.ts';
+import { type ClusterOptions, type ReachedCluster, reachCluster } from '../reach/index.ts';
+import { backUpFirst } from '../upgrade/back-up-first.ts';
+import { checkCluster, checkHost } from '../upgrade/check-cluster.ts';
+import { checkRollback } from '../upgrade/check-rollback.ts';
+import { note } from '../upgrade/note.ts';
+import { levelOf, surveyMasters } from '../upgrade/survey.ts';
+import { readTrial } from '../../server/cluster-version/read-trial.ts';
+import { finalizeTrial, startTrial } from '../upgrade/trial.ts';
 
 export interface UpgradeOptions extends ClusterOptions {
   readonly all?: boolean;
   readonly timeout: string;
+  readonly trial?: boolean;
+  readonly finalize?: boolean;
+  readonly check?: boolean;
+  readonly checkRollback?: boolean;
+  /** False skips the backup. */
+  readonly backup?: boolean;
+  readonly backupTo?: string;
+  readonly ignoreQuota?: boolean;
 }
 
-export async function upgrade({ all = false, timeout, ...options }: UpgradeOptions): Promise<void> {
-  const timeoutMs = parseLife(timeout);
+export async function upgrade(options: UpgradeOptions): Promise<void> {
+  const timeoutMs = parseLife(options.timeout);
   if (timeoutMs === undefined)
-    throw new CliError(`--timeout ${timeout}: expected a duration such as 5m`, { exitCode: 2 });
+    throw new CliError(`--timeout ${options.timeout}: expected a duration such as 5m`, { exitCode: 2 });
+  if ([options.trial, options.finalize, options.check, options.checkRollback].filter(Boolean).length > 1)
+    throw new CliError('give only one of --trial, --finalize, --check and --check-rollback', { exitCode: 2 });
+  if (options.backup === false && options.backupTo !== undefined)
+    throw new CliError('give only one of --no-backup and --backup-to', { exitCode: 2 });
+  if (options.check) return check(options);
   const reached = reachCluster(options);
+  if (options.finalize) return finalize(reached, timeoutMs);
+  if (!options.checkRollback) return restartMembers(reached, options, timeoutMs);
+  const version = await withClient(reached, checkRollback);
+  print(`The cluster can be rolled back: install ${version} on every host, then run its "trimast upgrade".`);
+}
+
+async function restartMembers(reached: ReachedCluster, options: UpgradeOptions, timeoutMs: number): Promise<void> {
   const skipped: string[] = [];
+  let trial: TrialRecord | undefined;
+  const prepareOnce = async () => {
+    trial = await prepare(reached, options);
+  };
   if (reached.kind === 'folder') {
     const { restartAll } = await import('./restart.ts');
-    await restartAll(reached);
+    await restartAll(reached, prepareOnce);
   } else {
     const { upgradeMachines } = await import('../upgrade/upgrade-machines.ts');
-    await upgradeMachines(reached, { all, timeoutMs, onSkip: (node) => skipped.push(node) }, new Progress());
+    const onSkip = (node: string) => void skipped.push(node);
+    await upgradeMachines(reached, { all: options.all ?? false, timeoutMs, onSkip, prepare: prepareOnce }, new Progress());
   }
   const exceptions =
     skipped.length > 0 ? `, except perhaps these nodes, which were not Ready: ${skipped.join(', ')}` : '';
-  process.stdout.write(`Every member runs what is installed${exceptions}.\n`);
+  print(`Every member runs what is installed${exceptions}.`);
+  if (trial) (options.trial ? print : note)(`Upgrade: ${describeTrial(trial)}.`);
+}
+
+/** Runs before the first restart, and returns the trial that is then under way. */
+async function prepare(reached: ReachedCluster, options: UpgradeOptions): Promise<TrialRecord | undefined> {
+  const survey = await surveyMasters(reached);
+  checkCluster(reached, survey, options.ignoreQuota ?? false);
+  if (survey.masters.length === 0 && reached.kind === 'folder') {
+    if (options.trial) throw new CliError('the trial was not started: no master answers. Start the earlier version first');
+    note('warning: no master is running, so the store was not checked and no backup was taken');
+    return undefined;
+  }
+  if (options.backup !== false) await backUpFirst(reached, options.backupTo);
+  // Without --trial, the record is only needed for a reminder. The masters obey it either way.
+  if (!options.trial)
+    return withClient(reached, readTrial).catch((error: unknown) => {
+      note(`warning: could not read whether an upgrade is on trial: ${describeError(error)}`);
+      return undefined;
+    });
+  const trial = await withClient(reached, (client) => startTrial(client, survey));
+  note(`New formats are held back: you can roll back to ${trial.fromVersion}.`);
+  if (reached.kind !== 'kubeconfig' && trial.fromVersion === programVersion)
+    note(`warning: the masters already ran ${programVersion}, so this trial keeps no way back to an earlier version`);
+  return trial;
+}
+
+async function check(options: UpgradeOptions): Promise<void> {
+  const host = new MachinePaths();
+  if (host.isWorker && !host.isMaster && options.dir === undefined && options.kubeconfig === undefined) {
+    checkHost(host);
+    return print(`Version ${programVersion} accepts this host's configuration.`);
+  }
+  const reached = reachCluster(options);
+  if (reached.kind === 'folder') {
+    const { cluster, paths } = reached;
+    await withLock(paths.lockFile, async () => {
+      for (const member of cluster.members) await checkConfig(cluster, member, paths);
+    });
+  }
+  const survey = await surveyMasters(reached);
+  checkCluster(reached, survey, options.ignoreQuota ?? false);
+  if (survey.silent.length > 0) throw new CliError(`the check is incomplete: ${survey.silent.join(', ')} does not answer`);
+  const files = { folder: ' and all configuration', machine: " and this host's configuration", kubeconfig: '' };
+  print(`Version ${programVersion} accepts the store${files[reached.kind]}.`);
+}
+
+async function finalize(reached: ReachedCluster, timeoutMs: number): Promise<void> {
+  const survey = await surveyMasters(reached);
+  const wasOnTrial = await withClient(reached, (client) => finalizeTrial(client, survey, timeoutMs));
+  // The earlier version's command would stop a master of a local cluster before learning that it cannot start it.
+  if (reached.kind === 'folder' && (wasOnTrial || levelOf(survey) >= levels.version03)) {
+    const { paths } = reached;
+    await withLock(paths.lockFile, async () => saveCluster(paths, { ...loadCluster(paths), version: 2 }));
+  }
+  print(wasOnTrial ? 'The upgrade is final: new formats and features are on.' : 'No upgrade is on trial.');
+}
+
+async function withClient<T>(reached: ReachedCluster, use: (client: HttpClient) => Promise<T>): Promise<T> {
+  const client = new HttpClient(await reached.api());
+  try {
+    return await use(client);
+  } finally {
+    client.close();
+  }
+}
+
+function print(text: string): void {
+  process.stdout.write(`${text}\n`);
 }

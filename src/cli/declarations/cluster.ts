@@ -68,6 +68,13 @@ export function addClusterCommands(program: Command): void {
   anywhereCommand(program, 'upgrade', 'restart masters and agents one at a time with the installed version')
     .option('--all', 'also restart components that are up to date')
     .option('--timeout <time>', 'time for each component of a multi-host cluster to become healthy', '2m')
+    .option('--trial', 'hold new formats back, so that you can roll back until you finalize')
+    .option('--finalize', 'end a trial and turn the new formats on; this rules out a rollback')
+    .option('--check', 'only check that this version will accept the cluster')
+    .option('--check-rollback', 'only check that a trial can be rolled back now')
+    .option('--backup-to <place>', 'directory or s3://BUCKET/PREFIX for the backup that is taken first')
+    .option('--no-backup', 'take no backup first')
+    .option('--ignore-quota', "go on although the store seems to exceed a master's quota")
     .action(async (_, command: Command) => (await import('../commands/upgrade.ts')).upgrade(command.optsWithGlobals()));
   addImageCommands(program);
 }

@@ -24,9 +24,9 @@ export function loadCluster(paths: ClusterPaths): Cluster {
   } catch (cause) {
     throw new CliError(`cannot read ${paths.clusterFile}; if it is damaged, restore it from a copy`, { cause });
   }
-  if (cluster.version !== 1) {
+  if (cluster.version !== 1 && cluster.version !== 2) {
     throw new CliError(
-      `${paths.clusterFile} has format version ${cluster.version}, but this version of trimast supports only format version 1`,
+      `${paths.clusterFile} has format version ${cluster.version}, but this version of trimast supports only format versions 1 and 2`,
     );
   }
   const id = paths.hash.slice(0, 6);

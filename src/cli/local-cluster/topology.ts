@@ -31,7 +31,8 @@ export interface Member {
 }
 
 export interface Cluster {
-  readonly version: 1;
+  /** Format 2 has the same fields. It marks a finalized upgrade, so that 0.2.0 refuses to restart the members. */
+  readonly version: 1 | 2;
   /** Six hexadecimal digits. */
   readonly id: string;
   /** Increases when the cluster is recovered or restored. Absent means 1. */

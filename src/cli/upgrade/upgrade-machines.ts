@@ -15,6 +15,8 @@ export interface UpgradeRequest {
   readonly timeoutMs: number;
   /** Called for each node that is not restarted because it is not Ready. */
   readonly onSkip?: (node: string) => void;
+  /** Runs once all masters are healthy, before the first restart. If it throws, nothing is restarted. */
+  readonly prepare?: () => Promise<void>;
 }
 
 export async function upgradeMachines(

@@ -24,7 +24,7 @@ const firstTimeoutMs = 30_000;
  */
 export async function upgradeMasters(
   reached: ReachedCluster,
-  { all, timeoutMs }: UpgradeRequest,
+  { all, timeoutMs, prepare }: UpgradeRequest,
   progress: Progress,
 ): Promise<void> {
   const masters = await reached.masters();
@@ -42,6 +42,11 @@ export async function upgradeMasters(
     );
   try {
     await untilWell('before the first master was restarted', firstTimeoutMs);
+    if (prepare) {
+      await prepare();
+      // A backup can take minutes, in which a master may have failed.
+      await untilWell('before the first master was restarted', firstTimeoutMs);
+    }
     const before = await questions.askAll();
     for (const master of leaderLast(masters, leaderOf(before.values())?.name)) {
       const answer = await restartMaster(reached, master, !all);

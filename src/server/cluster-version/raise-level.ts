@@ -16,16 +16,19 @@ export interface RaiseOptions {
   readonly askOthers: () => Promise<readonly (number | undefined)[]>;
   /** Runs before the cluster is raised to `level`. If it throws, the level is not raised and the call is retried. */
   readonly prepare?: ((level: number) => Promise<void>) | undefined;
+  /** Returns the level at which to stop. By default, it is the highest that this version supports. */
+  readonly limit?: (() => number) | undefined;
   readonly logger: Logger;
 }
 
 export async function keepRaisingLevel(
   { term, signal }: Pick<LeaderContext, 'term' | 'signal'>,
-  { level, askOthers, prepare, logger }: RaiseOptions,
+  { level, askOthers, prepare, limit = () => knownLevel, logger }: RaiseOptions,
 ): Promise<void> {
-  for (let pauseMs = firstPauseMs; !signal.aborted && level.current < knownLevel; ) {
+  for (let pauseMs = firstPauseMs; !signal.aborted && level.current < limit(); ) {
     try {
-      const common = commonLevel([knownLevel, ...(await askOthers())]);
+      const others = await askOthers();
+      const common = commonLevel([limit(), ...others]);
       if (common !== undefined && common > level.current && !signal.aborted) {
         await prepare?.(common);
         await level.raise(common, term);

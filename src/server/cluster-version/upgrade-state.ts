@@ -4,13 +4,14 @@
  */
 import type { UpgradeState } from '../../apiserver/admission/upgrade/unfinished-upgrade.ts';
 import type { RaiseOptions } from './raise-level.ts';
+import type { Trial } from './trial.ts';
 
 /** Longer than the leader's pause between two attempts to raise the level. */
 const defaultWaitMs = 8_000;
 
 export function upgradeState(
   wanted: number,
-  { level, askOthers }: Pick<RaiseOptions, 'level' | 'askOthers'>,
+  { level, askOthers, trial }: Pick<RaiseOptions, 'level' | 'askOthers'> & { readonly trial?: Trial },
   waitMs = defaultWaitMs,
 ): UpgradeState {
   let isReached = false;
@@ -27,6 +28,7 @@ export function upgradeState(
       isReached ||= level.current >= wanted;
       return isReached;
     },
+    isOnTrial: () => trial?.holdsBack(wanted) ?? false,
     confirm() {
       confirming ??= ask().finally(() => {
         confirming = undefined;

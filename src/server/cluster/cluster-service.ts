@@ -11,7 +11,7 @@ import { programState, programVersion } from '../../lib/process/program.ts';
 import type { RaftNode } from '../../raft/types.ts';
 import type { Store } from '../../store/types.ts';
 import type { ClusterLevel } from '../cluster-version/cluster-level.ts';
-import { knownLevel } from '../cluster-version/levels.ts';
+import { downgradeProblem, knownLevel } from '../cluster-version/levels.ts';
 import { ClusterCallError, toServiceError } from './cluster-call-error.ts';
 import type { MemberDirectory } from './member-directory.ts';
 import { fromWire, toWire } from './member-record.ts';
@@ -145,6 +145,8 @@ export function addClusterService(server: grpc.Server, options: ClusterServiceOp
       requireOperator(call);
       const { version, installed, outdated } = programState();
       const restarts = outdated || !call.request.onlyIfOutdated;
+      const problem = installed === version ? undefined : downgradeProblem(options.level.current, installed);
+      if (problem) throw new ClusterCallError(grpc.status.FAILED_PRECONDITION, problem);
       if (restarts) restartOrRefuse(options.restart);
       return { restarts, version, installedVersion: installed };
     }),

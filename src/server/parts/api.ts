@@ -19,6 +19,7 @@ import { systemClock } from '../../lib/clock.ts';
 import { checkPipeline } from '../../log-agent/check-pipeline.ts';
 import { registryChecks } from '../../registry/catalog/check-objects.ts';
 import { levels } from '../cluster-version/levels.ts';
+import { Trial } from '../cluster-version/trial.ts';
 import { upgradeState } from '../cluster-version/upgrade-state.ts';
 import { outsideAuthorities } from '../outside-authorities.ts';
 import { serviceFamilies } from '../service-ranges.ts';
@@ -74,7 +75,7 @@ export function createApi(
     ...outsideAuthorities(config.apiServer ?? {}, tokens.issuer, logger.child({ part: 'auth' })),
     connectService,
     resolveService: (service) => serviceResolver({ client, dial, random: Math.random })(service),
-    upgrade: members && upgradeState(levels.kubernetes137, { level: members.level, askOthers: members.askLevels }),
+    upgrade: members && upgradeState(levels.kubernetes137, { level: members.level, askOthers: members.askLevels, trial: new Trial(store) }),
     customChecks: { [logPipelineDefinition.metadata!.name!]: checkPipeline, ...registryChecks },
     serviceFamilies: serviceFamilies(config.network.serviceCidr),
     mutatingAdmissionPolicies: config.apiServer?.mutatingAdmissionPolicies,

@@ -10,6 +10,9 @@ import { resources } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { ObjectStore } from '../../store/types.ts';
+import { readTrial } from '../cluster-version/read-trial.ts';
+import { levelOfSetting } from '../cluster-version/setting-levels.ts';
+import { finalizeAdvice } from '../cluster-version/trial-record.ts';
 import type { MasterMember } from '../config.ts';
 import { splitAddress } from '../load-config.ts';
 import { serviceCidrs } from '../service-ranges.ts';
@@ -109,12 +112,23 @@ export class SettingsService {
       key in record.values ? `${key}=${formatSetting(key, record.values[key])}` : `unset ${key}`,
     );
     onPlanned(`${request.dryRun ? 'dry run: ' : ''}${told.join('; ')}`);
+    await this.#checkTrial(changed.filter((key) => key in record.values));
     await this.#checkCluster(record, request.force === true);
     const unchecked = await this.#checkMasters(plan);
     if (request.dryRun) return { revision, changed, unchecked };
     const stored = await this.#store(plan, before, revision);
     logger.info({ by: user, changes: told, revision: stored }, 'the settings of the cluster were changed');
     return { revision: stored, changed, unchecked };
+  }
+
+  /** Refuses to store settings that the version from before a trial upgrade does not know. */
+  async #checkTrial(keys: readonly string[]): Promise<void> {
+    const trial = await readTrial(this.#options.client);
+    const held = keys.filter((key) => trial && trial.fromLevel < levelOfSetting(key));
+    refuse(
+      held.map((key) => `${key} is held back during a trial upgrade, because the earlier version does not know it`),
+      `First ${finalizeAdvice}`,
+    );
   }
 
   async #checkCluster({ values }: SettingsRecord, force: boolean): Promise<void> {

@@ -11,6 +11,8 @@ import { holderAnnotation } from '../../cloud/bare-metal/provider.ts';
 import { silentLogger as logger } from '../../lib/logger.ts';
 import { createMemoryStore } from '../../store/testing/memory-proposer.ts';
 import type { Store } from '../../store/types.ts';
+import { levels } from '../cluster-version/levels.ts';
+import { encodeTrial } from '../cluster-version/trial-record.ts';
 import type { MasterConfig } from '../config.ts';
 import { masterMember } from '../join/machine-ports.ts';
 import { serviceCidrs } from '../service-ranges.ts';
@@ -216,4 +218,21 @@ test('a leader loop restarts only when its own settings change', async () => {
     [3, true],
     [8, false],
   ]);
+});
+
+const startTrial = (fromLevel: number) =>
+  client.seed(resources.configMaps, encodeTrial({ fromVersion: '0.2.0', fromLevel, startedAt: '', isFinalizing: false }));
+
+test('during a trial upgrade, a setting that the earlier version does not know can be unset but not set', async () => {
+  await set({ 'backup.keep': '30' });
+  startTrial(levels.compressedBatches);
+  await expect(set({ 'backup.keep': '31' })).rejects.toThrow(/backup.keep is held back.*trimast upgrade --finalize/);
+  await change({ unset: ['backup.keep'] });
+  expect(settings.record.values).toEqual({});
+});
+
+test('during a trial upgrade, the settings that the earlier version knows still change', async () => {
+  startTrial(levels.kubernetes137);
+  await set({ 'backup.keep': '30' });
+  expect(settings.record.values).toEqual({ 'backup.keep': 30 });
 });

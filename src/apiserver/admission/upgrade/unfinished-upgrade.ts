@@ -19,6 +19,8 @@ export interface UpgradeState {
   isFinished(): boolean;
   /** Like `isFinished`, but waits briefly if the result is about to become known, as in a new cluster. */
   confirm(): Promise<boolean>;
+  /** Whether a trial upgrade holds this release back until the operator finalizes it. */
+  isOnTrial?(): boolean;
 }
 
 interface GuardOptions extends OptionalKinds {
@@ -75,6 +77,10 @@ async function refuseUnlessFinished(
   { definition, name }: AdmissionRequest,
   found: readonly string[],
 ): Promise<void> {
+  if (upgrade.isOnTrial?.()) {
+    const held = `${found.join(' and ')} cannot be stored during a trial upgrade to Kubernetes ${release}`;
+    throw forbidden(definition, name, `${held}: finalize the upgrade with "trimast upgrade --finalize"`);
+  }
   if (await upgrade.confirm()) return;
   const why = `${found.join(' and ')} cannot be stored until every master runs a version that serves Kubernetes ${release}`;
   throw forbidden(definition, name, `${why}: start all masters and finish the upgrade with "trimast upgrade"`);

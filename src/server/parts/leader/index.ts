@@ -6,6 +6,7 @@ import { identityOf } from '../../../backup/volumes/ownership.ts';
 import { countedClient } from '../../../client/counted-client.ts';
 import { systemClock } from '../../../lib/clock.ts';
 import type { SnapshotSource } from '../../cluster/snapshot-source.ts';
+import { Trial } from '../../cluster-version/trial.ts';
 import { type LeaderLoop, runLeaderLoops } from '../../leader-loops.ts';
 import { LeadershipHistory } from '../../leadership-history.ts';
 import { isEverywhere, listeningAt } from '../../listening.ts';
@@ -63,6 +64,7 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
     const { clusterId, epoch = 1 } = context.config;
     return identityOf(clusterId, epoch, restoreId && Buffer.from(restoreId).toString());
   };
+  const trial = new Trial(encryption.objects);
   const keepService = serviceKeeper(context, members, { raft, certificates: certificates.own });
   const leading = runLeaderLoops({
     proposer: raft,
@@ -79,7 +81,7 @@ export function startLeading(context: MasterContext, parts: LeaderParts, snapsho
       }),
       existingServiceLoop(keepService),
       bootstrap(context, members, keepService),
-      ...workloads(context, api, https, grpc, certificates, containment.guard, backupIdentity).map(
+      ...workloads(context, api, https, grpc, certificates, containment.guard, backupIdentity, trial).map(
         containment.whenReady,
       ),
       ...upkeep(context, consensus, encryption, members, api, https, snapshotSource),

@@ -13,7 +13,8 @@ import { destinationLoop } from '../../backup-destination/follow-state.ts';
 import { startBackupLoop } from '../../backup-loop.ts';
 import type { SnapshotSource } from '../../cluster/snapshot-source.ts';
 import { levels } from '../../cluster-version/levels.ts';
-import { keepRaisingLevel } from '../../cluster-version/raise-level.ts';
+import { runLevelLoop } from '../../cluster-version/level-loop.ts';
+import { Trial } from '../../cluster-version/trial.ts';
 import { compactionLoop } from '../../compaction.ts';
 import type { BackupConfig } from '../../config.ts';
 import type { LeaderLoop } from '../../leader-loops.ts';
@@ -41,9 +42,11 @@ export function upkeep(
   return [
     {
       name: 'level',
-      start(context) {
+      async start(context) {
+        const trial = new Trial(objects);
+        await trial.sync();
         const prepare = (next: number) => prepareLevel(context.client, next);
-        void keepRaisingLevel(context, { level, askOthers: askLevels, prepare, logger: clusterLogger });
+        void runLevelLoop(context, trial, { level, askOthers: askLevels, prepare, logger: clusterLogger });
       },
     },
     {

@@ -25,6 +25,8 @@ import type { LeaderContext } from '../../../client/types.ts';
 import { systemClock as clock } from '../../../lib/clock.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { metrics } from '../../../lib/metrics/registry.ts';
+import { levels } from '../../cluster-version/levels.ts';
+import type { Trial } from '../../cluster-version/trial.ts';
 import type { LeaderLoop } from '../../leader-loops.ts';
 import type { Api } from '../api.ts';
 
@@ -40,6 +42,7 @@ export function volumeBackups(
   informersOf: (context: LeaderContext) => InformerSet,
   logger: Logger,
   identity?: () => string,
+  trial?: Trial,
 ): LeaderLoop {
   let leading: InformerSet | undefined;
   const read = () => ({
@@ -54,6 +57,7 @@ export function volumeBackups(
       const { signal } = leader;
       const informers = informersOf(leader);
       await untilServed(informers.of(definitions));
+      await trial?.sync();
       if (signal.aborted) return;
       leading = informers;
       signal.addEventListener('abort', () => {
@@ -62,6 +66,7 @@ export function volumeBackups(
       const context: VolumeBackupContext = {
         ...{ informers, signal, clock, logger, cluster: identity?.(), call: jobCaller(api, signal) },
         client: leader.clientOf?.('volume-backup-controller') ?? leader.client,
+        isOnTrial: () => trial?.holdsBack(levels.version03) ?? false,
         endpointOf: (node) => nodeEndpoint(node, node.metadata!.name!),
       };
       for (const run of [runBackupController, runTransferController, runRoomWarnings])

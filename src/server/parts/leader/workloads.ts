@@ -16,6 +16,7 @@ import { KnownCluster } from '../../../scheduler/known-cluster.ts';
 import { isWrittenByScheduler, startScheduler } from '../../../scheduler/scheduler.ts';
 import { createCertificateSigner } from '../../certificate-signer.ts';
 import { schedulerProfiles } from '../../check-config.ts';
+import type { Trial } from '../../cluster-version/trial.ts';
 import { driverCaller } from '../../driver-caller.ts';
 import type { LeaderLoop } from '../../leader-loops.ts';
 import { nodeBalancerSettings } from '../../node-balancer-settings.ts';
@@ -35,6 +36,7 @@ export function workloads(
   certificates: Certificates,
   guard?: ObjectGuard,
   backupIdentity?: () => string,
+  trial?: Trial,
 ): readonly LeaderLoop[] {
   const reader = countedClient(client, 'localhost');
   // Reuses the pods that every master already holds for its agents, because pods are usually the most numerous objects.
@@ -151,8 +153,8 @@ export function workloads(
     ...(isOn('scheduler') ? [scheduler] : []),
     // Always started: `startControllers` itself skips the disabled controllers.
     controllers,
-    addons(config.apiServer, informersOf, logger.child({ part: 'addons' })),
-    volumeBackups({ agents, findNode }, informersOf, logger.child({ part: 'volume-backups' }), backupIdentity),
+    addons(config.apiServer, informersOf, logger.child({ part: 'addons' }), trial),
+    volumeBackups({ agents, findNode }, informersOf, logger.child({ part: 'volume-backups' }), backupIdentity, trial),
     ...(isOn('controllers') ? [clouds] : []),
   ];
 }

@@ -1,0 +1,43 @@
+/** Takes the backup that precedes an upgrade. */
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { openTarget } from '../../backup/index.ts';
+import { fetchSnapshot } from '../../server/cluster/snapshot-source.ts';
+import { CliError, describeError } from '../cli-error.ts';
+import { s3OptionsFor } from '../commands/backup.ts';
+import { callMaster } from '../reach/call-master.ts';
+import type { ReachedCluster } from '../reach/index.ts';
+import { note } from './note.ts';
+import { expireUpgradeBackups, writeUpgradeBackup } from './upgrade-backup.ts';
+
+/**
+ * `to` defaults to a directory on this host, so that an upgrade needs neither a backup schedule nor its bucket.
+ * @throws CliError if there is no verified backup
+ */
+export async function backUpFirst(reached: ReachedCluster, to = defaultPlace(reached)): Promise<void> {
+  note(`Taking a backup in ${to}...`);
+  try {
+    const target = openTarget(to, s3OptionsFor(to, {}, reached.backup));
+    await callMaster(reached, 'follower', async (client) => {
+      const snapshot = await fetchSnapshot(client);
+      const name = await writeUpgradeBackup(target, snapshot);
+      note(`Backup verified: ${target.description.replace(/\/$/, '')}/${name}`);
+      await expireUpgradeBackups(target, snapshot, name).then(
+        (expired) => {
+          for (const one of expired) note(`Deleted the backup of an earlier upgrade: ${one}`);
+        },
+        (error: unknown) => note(`warning: backups of earlier upgrades were not deleted: ${describeError(error)}`),
+      );
+    });
+  } catch (error) {
+    throw new CliError(
+      `nothing was restarted, because the backup failed: ${describeError(error)}. Fix that, choose another place with --backup-to, or skip the backup with --no-backup`,
+    );
+  }
+}
+
+/** A backup holds every Secret, so it never goes to the working directory unasked. */
+function defaultPlace({ kind, backupsDir }: ReachedCluster): string {
+  if (kind !== 'kubeconfig') return backupsDir;
+  return join(process.env.XDG_STATE_HOME || join(homedir(), '.local/state'), 'trimast/backups');
+}
