@@ -46,7 +46,10 @@ const notRun: Readonly<Record<string, string>> = {
     'these hosts take no volume backups; storage/backup-destination.full.e2e.ts rehearses a recovery',
   'trimast volume backup restore -A --yes': 'the same',
   'trimast volume backup take-over': 'storage/volume-backup-owner.full.e2e.ts runs it',
-  'trimast volume backup disable': 'these hosts take no volume backups',
+  'trimast upgrade --trial': 'install/upgrade-trial.full.e2e.ts runs it, from a released version',
+  'trimast upgrade --finalize': 'the same',
+  'trimast upgrade --check-rollback': 'the same',
+  'trimast upgrade --check': 'install/upgrade-trial.e2e.ts runs it',
   'trimast encryption rotate': 'storage/backup-destination.full.e2e.ts runs it',
 };
 
@@ -240,7 +243,7 @@ describe('the guides', { timeout: 900_000 }, () => {
       expect
         .soft(await shell('m1', upgrade))
         .toMatch(/master m2 runs 1\.1, before 1\.0.*agent m2 runs 1\.1, before 1\.0/s);
-      await shell('m3', guides.upgrade.script('If the older version refuses the Raft log'));
+      await shell('m3', 'systemctl stop trimast-master; trimast downgrade-log /var/lib/trimast/master');
       await answeringYes('m3', guides.upgrade.script('Rollback', 0, oldPackage()));
       await shell('m3', 'systemctl restart trimast-master');
       await expectHealthy();

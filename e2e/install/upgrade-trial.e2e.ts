@@ -2,13 +2,16 @@
  * Tries an upgrade of a single master, which otherwise activates new formats at its first start. The release has an
  * older log layout and a lower feature level than this version.
  */
+import { execFile } from 'node:child_process';
 import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
 import { Cluster } from '../support/cluster.ts';
 import { hasRelease, Release } from '../support/released.ts';
 
 const released = '8b724f9';
+const launcher = resolve(import.meta.dirname, '../../trimast');
 const newKind = JSON.stringify({
   ...{ apiVersion: 'resource.k8s.io/v1', kind: 'DeviceTaintRule', metadata: { name: 'rule' } },
   spec: { taint: { key: 'k', effect: 'NoSchedule' } },
@@ -31,6 +34,7 @@ test.skipIf(!hasRelease(released))(
     await release.run(its.dir, 'up', '--masters', '1', '--workers', '0');
 
     const before = await pids();
+    expect(await its.must('upgrade', '--check')).toContain('accepts the store and all configuration');
     const failed = await its.trimast('upgrade', '--trial', '--backup-to', join(its.dir, 'cluster.json/backups'));
     expect([failed.code, failed.stderr]).toEqual([1, expect.stringContaining('because the backup failed')]);
     expect(await pids()).toEqual(before);
@@ -46,6 +50,12 @@ test.skipIf(!hasRelease(released))(
     expect(again.stdout).toMatch(/^(\S+ restarted in [\d.]+ s\n)+Every member runs what is installed\.\n$/);
     expect(again.stderr).toContain('on trial');
     expect(readdirSync(join(its.dir, 'backups')).filter((name) => name.includes('before-upgrade'))).toHaveLength(1);
+
+    // With only a kubeconfig, the masters restart themselves, as they do on separate hosts.
+    const env = { ...process.env, XDG_STATE_HOME: join(its.dir, 'state') };
+    const remote = await promisify(execFile)(launcher, ['upgrade', '--all', '--kubeconfig', its.kubeconfig], { env });
+    expect(remote.stderr).toMatch(/Backup verified: .*\/state\/trimast\/backups\/.*on trial/s);
+    await expect(its.kubectl('create -f -', newKind)).rejects.toThrow('trimast upgrade --finalize');
     await its.must('upgrade', '--finalize');
     await its.kubectl('create -f -', newKind);
 

@@ -80,7 +80,10 @@ async function expectChartApplied(value: string): Promise<void> {
   const chartContent = execFileSync('tar', ['cz', '-C', cluster.dir, 'chart']).toString('base64');
   const metadata = { namespace: 'kube-system', name: 'chart' };
   const spec = { chartContent, targetNamespace: 'default', set: { value } };
-  await cluster.kubectl('apply -f -', JSON.stringify({ apiVersion: 'helm.cattle.io/v1', kind: 'HelmChart', metadata, spec }));
+  await cluster.kubectl(
+    'apply -f -',
+    JSON.stringify({ apiVersion: 'helm.cattle.io/v1', kind: 'HelmChart', metadata, spec }),
+  );
   const isApplied = async () =>
     (await cluster.kubectl('get configmap from-chart -o jsonpath={.data.value}')) === value &&
     (await cluster.kubectl('get helmchart chart -n kube-system -o jsonpath={.status.run.state}')) === 'Succeeded';
@@ -90,12 +93,15 @@ async function expectChartApplied(value: string): Promise<void> {
 async function expectAddons(revision: number): Promise<void> {
   const fields = '{range.items[*]}{.metadata.name},{.status.revision},{.status.phase};{end}';
   const addons = () => cluster.kubectl(`get addons -o jsonpath=${fields}`);
-  await expect.poll(addons, { timeout: patienceMs, interval: 1_000 }).toBe(`helm,${revision},Ready;ingress,${revision},Ready;`);
+  await expect
+    .poll(addons, { timeout: patienceMs, interval: 1_000 })
+    .toBe(`helm,${revision},Ready;ingress,${revision},Ready;`);
 }
 
 async function expectDataAndUsers(): Promise<void> {
   expect(await app.sh('sha256sum /data/file')).toBe(data);
-  const as = (user: string) => cluster.tryKubectl(['--kubeconfig', file(user), 'get', 'secret', 'kept', '-o=jsonpath={.data.word}']);
+  const as = (user: string) =>
+    cluster.tryKubectl(['--kubeconfig', file(user), 'get', 'secret', 'kept', '-o=jsonpath={.data.word}']);
   expect((await as('alice')).stdout).toBe(btoa('sesame'));
   expect((await as('revoked')).stderr).toMatch(/revoked|Unauthorized|logged in/);
   expect(stateBackups()).toEqual(expect.arrayContaining(usersBackups));
@@ -215,7 +221,9 @@ describe.skipIf(!hasRelease(released))(`a trial upgrade from ${released}`, { tim
     const { acknowledged, failures, retries } = await writer.stop();
     console.log(`trial upgrade: ${acknowledged.length} writes, ${retries} retries`);
     const client = connect(cluster.kubeconfig);
-    const { items } = await client.list<ConfigMap>(resources.configMaps, { namespace: 'default' }).finally(() => client.close());
+    const { items } = await client
+      .list<ConfigMap>(resources.configMaps, { namespace: 'default' })
+      .finally(() => client.close());
     const present = new Set(items.map(({ metadata }) => metadata?.name));
     expect(acknowledged.length).toBeGreaterThan(100);
     expect(acknowledged.filter((name) => !present.has(name))).toEqual([]);

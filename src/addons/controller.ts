@@ -13,8 +13,8 @@ import { customResourceDefinitions } from '../controllers/shared/custom-resource
 import { applyObject, type Wanted } from './apply.ts';
 import { type ClusterObjects, resourceOf } from './cluster-objects.ts';
 import { failure, objectProblem, type Problem, podProblem, waiting } from './health.ts';
-import { helmGroup } from './helm/types.ts';
 import { heldRevision } from './held-revision.ts';
+import { helmGroup } from './helm/types.ts';
 import { fallbackMessage, planImage, previousImageOf } from './image-fallback.ts';
 import { describe, extendInventory, groupOf, identityOf, ownerOf, referenceTo, stageOf, stages } from './plan.ts';
 import { prune } from './prune.ts';
@@ -55,7 +55,12 @@ export class AddonController implements Runnable {
   /** The rendered manifests of each add-on, valid for one UID, generation and state of the hold. */
   readonly #rendered = new Map<string, { readonly version: string; readonly rendered: Rendered }>();
 
-  constructor(context: ControllerContext, cluster: ClusterObjects, builtIns: readonly BuiltInAddon[], hold?: RevisionHold) {
+  constructor(
+    context: ControllerContext,
+    cluster: ClusterObjects,
+    builtIns: readonly BuiltInAddon[],
+    hold?: RevisionHold,
+  ) {
     this.#cluster = cluster;
     this.#builtIns = builtIns;
     this.#loop = new ControlLoop<Addon>(context, { resource: addonResource, kind: 'Addon' });

@@ -5,7 +5,13 @@
 import { readFileSync } from 'node:fs';
 import type { BuiltInAddon, Manifest, OptionValues } from '../types.ts';
 import { traefikRules } from './ingress-rules.ts';
-import { dynamicConfiguration, firstTraefikArguments, ports, terminationGraceSeconds, traefikArguments } from './ingress-settings.ts';
+import {
+  dynamicConfiguration,
+  firstTraefikArguments,
+  ports,
+  terminationGraceSeconds,
+  traefikArguments,
+} from './ingress-settings.ts';
 
 const namespace = 'trimast-ingress';
 const name = 'traefik';
@@ -50,7 +56,7 @@ export const ingress: BuiltInAddon = {
 };
 
 function manifests(options: OptionValues, flags: typeof traefikArguments): Manifest[] {
-return [
+  return [
     ...definitionsIn(readFileSync(new URL('../../api/generated/gateway-api-crds.json', import.meta.url), 'utf8')),
     ...definitionsIn(readFileSync(new URL('../../api/generated/traefik-crds.json', import.meta.url), 'utf8')),
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } },
@@ -61,7 +67,7 @@ return [
     ingressClass(options),
     ...gateway,
     readinessRoute,
-];
+  ];
 }
 
 const definitionsIn = (json: string) => (JSON.parse(json) as { definitions: Manifest[] }).definitions;

@@ -34,7 +34,10 @@ export async function restart(name: string, options: DirOption): Promise<void> {
  * Restarts the masters, then the agents and the load balancer, with the code that runs this command. Pods keep running.
  * `prepare` runs under the cluster's lock, after the configurations are validated and before the first member stops.
  */
-export async function restartAll({ cluster, paths }: Pick<FolderCluster, 'cluster' | 'paths'>, prepare?: () => Promise<void>): Promise<void> {
+export async function restartAll(
+  { cluster, paths }: Pick<FolderCluster, 'cluster' | 'paths'>,
+  prepare?: () => Promise<void>,
+): Promise<void> {
   const members = (['master', 'agent', 'lb'] as const).flatMap((kind) => membersOfKind(cluster, kind));
   await restartMembers(cluster, paths, () => members, prepare);
 }

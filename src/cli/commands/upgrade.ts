@@ -5,6 +5,7 @@
 import { HttpClient } from '../../client/http-client.ts';
 import { programVersion } from '../../lib/process/program.ts';
 import { levels } from '../../server/cluster-version/levels.ts';
+import { readTrial } from '../../server/cluster-version/read-trial.ts';
 import { describeTrial, type TrialRecord } from '../../server/cluster-version/trial-record.ts';
 import { CliError, describeError } from '../cli-error.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
@@ -19,7 +20,6 @@ import { checkCluster, checkHost } from '../upgrade/check-cluster.ts';
 import { checkRollback } from '../upgrade/check-rollback.ts';
 import { note } from '../upgrade/note.ts';
 import { levelOf, surveyMasters } from '../upgrade/survey.ts';
-import { readTrial } from '../../server/cluster-version/read-trial.ts';
 import { finalizeTrial, startTrial } from '../upgrade/trial.ts';
 
 export interface UpgradeOptions extends ClusterOptions {
@@ -63,7 +63,11 @@ async function restartMembers(reached: ReachedCluster, options: UpgradeOptions, 
   } else {
     const { upgradeMachines } = await import('../upgrade/upgrade-machines.ts');
     const onSkip = (node: string) => void skipped.push(node);
-    await upgradeMachines(reached, { all: options.all ?? false, timeoutMs, onSkip, prepare: prepareOnce }, new Progress());
+    await upgradeMachines(
+      reached,
+      { all: options.all ?? false, timeoutMs, onSkip, prepare: prepareOnce },
+      new Progress(),
+    );
   }
   const exceptions =
     skipped.length > 0 ? `, except perhaps these nodes, which were not Ready: ${skipped.join(', ')}` : '';
@@ -76,7 +80,8 @@ async function prepare(reached: ReachedCluster, options: UpgradeOptions): Promis
   const survey = await surveyMasters(reached);
   checkCluster(reached, survey, options.ignoreQuota ?? false);
   if (survey.masters.length === 0 && reached.kind === 'folder') {
-    if (options.trial) throw new CliError('the trial was not started: no master answers. Start the earlier version first');
+    if (options.trial)
+      throw new CliError('the trial was not started: no master answers. Start the earlier version first');
     note('warning: no master is running, so the store was not checked and no backup was taken');
     return undefined;
   }
@@ -109,7 +114,8 @@ async function check(options: UpgradeOptions): Promise<void> {
   }
   const survey = await surveyMasters(reached);
   checkCluster(reached, survey, options.ignoreQuota ?? false);
-  if (survey.silent.length > 0) throw new CliError(`the check is incomplete: ${survey.silent.join(', ')} does not answer`);
+  if (survey.silent.length > 0)
+    throw new CliError(`the check is incomplete: ${survey.silent.join(', ')} does not answer`);
   const files = { folder: ' and all configuration', machine: " and this host's configuration", kubeconfig: '' };
   print(`Version ${programVersion} accepts the store${files[reached.kind]}.`);
 }

@@ -23,7 +23,9 @@ function host(): ReachedCluster & { paths: MachinePaths } {
 }
 
 test('a store above the new default quota is a problem, unless the configuration raises the quota', () => {
-  expect(quotaProblem(master, {})).toBe('m1 holds 200.0 MiB, but its quota would be 128.0 MiB (the default for its memory)');
+  expect(quotaProblem(master, {})).toBe(
+    'm1 holds 200.0 MiB, but its quota would be 128.0 MiB (the default for its memory)',
+  );
   expect(quotaProblem(master, { storeQuotaBytes: 100 * mib })).toContain('100.0 MiB (its storeQuotaBytes)');
   expect(quotaProblem(master, { storeQuotaBytes: 300 * mib })).toBeUndefined();
   expect(quotaProblem({ ...master, stateBytes: 127 * mib }, {})).toBeUndefined();

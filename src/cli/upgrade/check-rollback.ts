@@ -1,16 +1,11 @@
 /** Checks that a trial upgrade can be rolled back now. It changes nothing. */
-import {
-  backupResources,
-  isFinal,
-  type VolumeBackup,
-  type VolumeTransfer,
-} from '../../api/volume-backups/types.ts';
+import { backupResources, isFinal, type VolumeBackup, type VolumeTransfer } from '../../api/volume-backups/types.ts';
 import { orMissing } from '../../backup/volumes/context.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { ApiClient } from '../../client/types.ts';
 import { levels } from '../../server/cluster-version/levels.ts';
-import { CliError } from '../cli-error.ts';
 import { readTrial } from '../../server/cluster-version/read-trial.ts';
+import { CliError } from '../cli-error.ts';
 
 /**
  * Returns the version to roll back to.

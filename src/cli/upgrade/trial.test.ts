@@ -2,8 +2,8 @@ import { beforeEach, expect, test } from 'vitest';
 import { backupResources } from '../../api/volume-backups/types.ts';
 import { FakeApiClient } from '../../client/testing/fake-api-client.ts';
 import { knownLevel, levels } from '../../server/cluster-version/levels.ts';
-import { checkRollback } from './check-rollback.ts';
 import { readTrial } from '../../server/cluster-version/read-trial.ts';
+import { checkRollback } from './check-rollback.ts';
 import { finalizeTrial, startTrial } from './trial.ts';
 
 const level = levels.kubernetes137;

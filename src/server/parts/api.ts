@@ -75,7 +75,13 @@ export function createApi(
     ...outsideAuthorities(config.apiServer ?? {}, tokens.issuer, logger.child({ part: 'auth' })),
     connectService,
     resolveService: (service) => serviceResolver({ client, dial, random: Math.random })(service),
-    upgrade: members && upgradeState(levels.kubernetes137, { level: members.level, askOthers: members.askLevels, trial: new Trial(store) }),
+    upgrade:
+      members &&
+      upgradeState(levels.kubernetes137, {
+        level: members.level,
+        askOthers: members.askLevels,
+        trial: new Trial(store),
+      }),
     customChecks: { [logPipelineDefinition.metadata!.name!]: checkPipeline, ...registryChecks },
     serviceFamilies: serviceFamilies(config.network.serviceCidr),
     mutatingAdmissionPolicies: config.apiServer?.mutatingAdmissionPolicies,

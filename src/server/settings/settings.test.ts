@@ -221,7 +221,10 @@ test('a leader loop restarts only when its own settings change', async () => {
 });
 
 const startTrial = (fromLevel: number) =>
-  client.seed(resources.configMaps, encodeTrial({ fromVersion: '0.2.0', fromLevel, startedAt: '', isFinalizing: false }));
+  client.seed(
+    resources.configMaps,
+    encodeTrial({ fromVersion: '0.2.0', fromLevel, startedAt: '', isFinalizing: false }),
+  );
 
 test('during a trial upgrade, a setting that the earlier version does not know can be unset but not set', async () => {
   await set({ 'backup.keep': '30' });
