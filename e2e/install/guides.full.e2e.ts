@@ -35,7 +35,6 @@ const notRun: Readonly<Record<string, string>> = {
   './trimast package --format rpm,image': 'these hosts need neither',
   'dnf install ./trimast-0.3.0-1.x86_64.rpm': 'these hosts run Debian',
   'docker load -i trimast-0.3.0-linux-x64.image.tar': 'these hosts have no Docker',
-  'trimast master-user root': 'install/master-user.full.e2e.ts runs it',
   'npm install -g': 'needs a registry for the dependencies',
   'npm pack': 'only makes the file for "npm install -g"',
   'trimast run': 'for hosts without systemd; ha/lost-machines.full.e2e.ts runs it',
