@@ -158,17 +158,17 @@ describe.skipIf(!hasRelease(released))(`a trial upgrade from ${released}`, { tim
     expect((await once(command, 'exit'))[1], stderr).toBe('SIGKILL');
     // The command may have stopped a master before it was killed.
     await runOld('up');
-    expect(await runNew('status')).toContain('trimast upgrade --finalize');
+    expect.soft(await runNew('status')).toContain('trimast upgrade --finalize');
     expect((await cluster.trimast('upgrade', '--finalize')).stderr).toContain('runs 0.2.0');
     await runNew('upgrade');
-    expect(await runNew('status')).toContain('trimast upgrade --finalize');
+    expect.soft(await runNew('status')).toContain('trimast upgrade --finalize');
   });
 
   test('after a leader change, the new version works and still holds back what the release would misread', async () => {
     await runNew('restart', (await cluster.leader()).name);
     await expectChartApplied('trial');
     await expectAddons(1);
-    expect((await cluster.trimast('config', 'set', 'typedListItems=true')).stderr).toContain('upgrade --finalize');
+    expect.soft((await cluster.trimast('config', 'set', 'typedListItems=true')).stderr).toContain('upgrade --finalize');
     await cluster.kubectl(`annotate pvc ${app.claim} backup.trimast.io/consistency=live`);
     const live = await cluster.trimast('volume', 'backup', 'create', app.claim);
     expect([live.code, live.stdout + live.stderr]).toEqual([1, expect.stringContaining('upgrade --finalize')]);
@@ -201,12 +201,12 @@ describe.skipIf(!hasRelease(released))(`a trial upgrade from ${released}`, { tim
   test('finalizing turns on what was held back, which rolls the ingress to its new revision', async () => {
     await loadAddonImages(runNew);
     await runNew('upgrade', '--finalize');
-    await runNew('config', 'set', 'typedListItems=true');
+    expect.soft(await cluster.trimast('config', 'set', 'typedListItems=true')).toMatchObject({ code: 0 });
     await expectAddons(2);
     await expectChartApplied('final');
     await expectDataAndUsers();
     expect(await runningContainers()).toContain(containers[0]);
-    expect(await runNew('status')).not.toContain('trimast upgrade --finalize');
+    expect.soft(await runNew('status')).not.toContain('trimast upgrade --finalize');
   });
 
   test('a rollback after finalizing is refused, and stops no member', async () => {
