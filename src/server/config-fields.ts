@@ -309,6 +309,11 @@ export const masterFields = {
     meaning:
       "Additional subject alternative names (SANs) for every master's certificate, such as a load balancer's name.",
   },
+  typedListItems: {
+    type: 'boolean',
+    default: 'false',
+    meaning: 'The items of JSON lists of built-in kinds have `apiVersion` and `kind`, which Kubernetes omits.',
+  },
   schedulerConfigFile: {
     type: 'path',
     exists: true,

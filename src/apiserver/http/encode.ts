@@ -35,6 +35,8 @@ export interface EncodeOptions {
   readonly representation: Representation;
   readonly includeObject: IncludeObject;
   readonly nowMs: number;
+  /** Keeps `apiVersion` and `kind` in the items of a JSON list of a built-in kind. */
+  readonly typedItems?: boolean | undefined;
 }
 
 /** The chunk size for writing to the socket or the compressor. */
@@ -140,7 +142,8 @@ export function* encodeList(listed: ListedObjects, options: EncodeOptions): Gene
   }
   // An empty list ends with `[]}`. Cutting off the last two characters leaves the array open for the items.
   const head = JSON.stringify(listOf(listed, metadata, options, [])).slice(0, -2);
-  if (as === 'object') yield* encodeStored(head, items, definition.custom ? undefined : typeMembersOf(definition));
+  const keepsType = definition.custom || options.typedItems;
+  if (as === 'object') yield* encodeStored(head, items, keepsType ? undefined : typeMembersOf(definition));
   else if (as === 'Table') {
     const tableOptions = { version: metaVersion, includeObject, nowMs };
     const { rowOrder } = definition;

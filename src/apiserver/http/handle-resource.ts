@@ -42,6 +42,8 @@ export interface ResourceHandlerOptions {
   readonly watches: WatchSeats;
   /** If absent, watches are served even while the replica may be stale. */
   readonly serving?: Serving | undefined;
+  /** Whether the items of JSON lists currently keep `apiVersion` and `kind`. */
+  readonly typedListItems?: (() => boolean) | undefined;
   /** Is aborted when this server shuts down. Watches then end, and clients resume them on another master. */
   readonly closing: AbortSignal;
 }
@@ -128,7 +130,7 @@ async function handleCollection(
     case 'list': {
       const form = await formOf(api, exchange, target, verb);
       const listed = await api.list(context, target, listOptions(query));
-      return sendList(api, exchange, listed, form);
+      return sendList(options, exchange, listed, form);
     }
     case 'watch':
       return handleWatch(options, exchange, target);
@@ -143,7 +145,7 @@ async function handleCollection(
       const deletion = await deleteOptionsOf(api, exchange);
       if (deletion.ignoresReadErrors) refuseUnsafeOption('is not allowed with DELETECOLLECTION');
       const listed = await api.deleteCollection(context, target, listOptions(query), deletion);
-      return sendList(api, exchange, listed, form);
+      return sendList(options, exchange, listed, form);
     }
     default:
       throw methodNotAllowed(target.resource, verb);
@@ -394,8 +396,13 @@ async function sendObject(
   await exchange.send(status, contentTypeOf(form.representation), bytes);
 }
 
-async function sendList(api: ResourceApi, exchange: Exchange, listed: ListedObjects, form: Form): Promise<void> {
-  const chunks = encodeList(listed, { ...form, nowMs: api.clock.nowMs() });
+async function sendList(
+  { api, typedListItems }: ResourceHandlerOptions,
+  exchange: Exchange,
+  listed: ListedObjects,
+  form: Form,
+): Promise<void> {
+  const chunks = encodeList(listed, { ...form, nowMs: api.clock.nowMs(), typedItems: typedListItems?.() });
   const contentType = contentTypeOf(form.representation);
   if (listed.items.length <= largeListItems) return exchange.send(200, contentType, Buffer.concat([...chunks]));
   const bytes = bufferedBytes(listed, form.representation);

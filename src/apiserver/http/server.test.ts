@@ -4,7 +4,7 @@ import { request } from 'node:https';
 import { connect as connectTcp } from 'node:net';
 import { createInterface } from 'node:readline';
 import { createGunzip, gunzipSync } from 'node:zlib';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { resources } from '../../api/types.ts';
 import { mastersHeader } from '../../lib/cluster-protocol/masters-header.ts';
@@ -197,6 +197,17 @@ test('items in a list of a built-in kind omit apiVersion and kind', async () => 
   const { apiVersion: _, kind: __, ...item } = await created(fresh(), { a: 'b' }, { untyped: 'yes' });
   const { body } = await http.call('GET', `${configMaps}?labelSelector=untyped`);
   expect([body.kind, body.items]).toEqual(['ConfigMapList', [item]]);
+});
+
+test('items in a list keep apiVersion and kind while typedListItems is on', async () => {
+  let isOn = true;
+  const typed = await startHttpHarness({ typedListItems: () => isOn });
+  onTestFinished(() => typed.stop());
+  const { body: item } = await typed.call('POST', configMaps, { body: { metadata: { name: 'typed' } } });
+  const items = async () => (await typed.call('GET', `${configMaps}?fieldSelector=metadata.name=typed`)).body.items;
+  expect(await items()).toEqual([{ ...item, apiVersion: 'v1', kind: 'ConfigMap' }]);
+  isOn = false;
+  expect(await items()).toEqual([{ metadata: item.metadata }]);
 });
 
 test('serves a list as a table or as metadata only', async () => {

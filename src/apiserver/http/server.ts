@@ -124,6 +124,8 @@ export interface ApiServerOptions {
   readonly debugControlPlane?: (() => Promise<object>) | undefined;
   /** Serves `/debug/doctor`: measurements of this master's host. */
   readonly debugDoctor?: (() => Promise<object>) | undefined;
+  /** Whether the items of JSON lists currently keep `apiVersion` and `kind`. It is called for each list. */
+  readonly typedListItems?: (() => boolean) | undefined;
   /** A client that has not finished its TLS handshake within this time is disconnected. Defaults to 10 s. */
   readonly handshakeTimeoutMs?: number | undefined;
 }
@@ -198,6 +200,7 @@ class HttpsApiServer implements ApiServer {
         metrics,
         watches: gate.watches,
         serving: gate.serving,
+        typedListItems: options.typedListItems,
         closing: this.#closing.signal,
       },
       documents: createDiscoveryRoutes(

@@ -180,6 +180,7 @@ export async function startHttps(
     gate,
     tracer,
     metrics: usage,
+    typedListItems: () => settings.current.typedListItems === true,
     proxy: createResourceProxy({
       client,
       agents,

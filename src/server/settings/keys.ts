@@ -62,6 +62,7 @@ const settings: Readonly<Record<string, Setting>> = {
   'backup.s3.region': { meaning: 'its region', parse: region },
   [credentialsKey]: { meaning: 'an AWS credentials file, as @FILE', parse: credentials },
   [authoritiesKey]: { meaning: 'further CAs for the S3 service, as @FILE', parse: authorities },
+  typedListItems: { meaning: 'items of JSON lists have apiVersion and kind' },
 };
 
 export const settingKeys: readonly string[] = Object.keys(settings);
