@@ -1,6 +1,9 @@
 /**
- * Rejects addresses that programs read in different ways (KEP-4858): IPv4 in IPv6 form, and CIDRs with host bits. The
- * `ambiguousIn…` checks allow a value that the stored object already holds in one of the checked fields.
+ * Rejects addresses that programs read in different ways (KEP-4858): IPv4 in IPv6 form, and pod CIDRs with host bits.
+ * The `ambiguousIn…` checks allow a value that the stored object already holds in one of the checked fields.
+ *
+ * Unlike Kubernetes, host bits in a NetworkPolicy or in source ranges only cause a warning. Released versions accepted
+ * such manifests, and the data plane always uses the whole range.
  */
 import type { FieldError } from '../definition.ts';
 import type { Endpoints, Node, Service } from '../generated/types/core-v1.ts';
@@ -16,8 +19,12 @@ export function ambiguousIp(field: string, text: string | undefined): FieldError
 
 function cidrProblem(text: string): string | undefined {
   const cidr = parseCidr(text.trim());
+  return cidr && isIpv4Mapped(cidr.address) ? 'must not have an IPv4-mapped IPv6 address' : undefined;
+}
+
+function hostBitsProblem(text: string): string | undefined {
+  const cidr = parseCidr(text.trim());
   if (!cidr) return undefined;
-  if (isIpv4Mapped(cidr.address)) return 'must not have an IPv4-mapped IPv6 address';
   const hostBits = BigInt((cidr.family === 4 ? 32 : 128) - cidr.bits);
   const isMasked = addressToBigint(cidr.address) % (1n << hostBits) === 0n;
   return isMasked ? undefined : 'must not have bits set beyond the prefix length';
@@ -56,7 +63,11 @@ export const ambiguousInIngress = ratcheted<Ingress>(({ status }) =>
   ipFields('status.loadBalancer.ingress', status?.loadBalancer?.ingress),
 );
 
-export const ambiguousInNode = ratcheted<Node>(({ spec }) => cidrs('spec.podCIDRs', spec?.podCIDRs));
+export const ambiguousInNode = ratcheted<Node>(({ spec }) =>
+  each('spec.podCIDRs', spec?.podCIDRs, (cidr, here) =>
+    matches(here, cidr, (text) => cidrProblem(text) ?? hostBitsProblem(text)),
+  ),
+);
 
 export const ambiguousInEndpoints = ratcheted<Endpoints>(({ subsets }) =>
   each('subsets', subsets, ({ addresses, notReadyAddresses }, field) => [
