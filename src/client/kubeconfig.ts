@@ -1,6 +1,6 @@
 /**
- * Reads and merges kubeconfigs by the rules of client-go. Impersonation and `proxy-url` are not supported, and are
- * errors. So are `auth-provider`, `username` and `password`, unless the user also has supported credentials.
+ * Reads and merges kubeconfigs by the rules of client-go. Impersonation is not supported, and is an error. So are
+ * `auth-provider`, `username` and `password`, unless the user also has supported credentials. `proxy-url` is not used.
  */
 
 import { existsSync, readFileSync } from 'node:fs';
@@ -45,13 +45,12 @@ const unsupportedCredentials: Readonly<Record<string, string>> = {
 };
 const supportedCredentials = ['token', 'tokenFile', 'client-certificate', 'client-certificate-data', 'exec'];
 
-/** Fields that are always rejected. Ignoring them would use another identity or route than the file specifies. */
+/** Fields that are always rejected. Ignoring them would use another identity than the file specifies. */
 const unsupported: Readonly<Record<string, string>> = {
   as: "use the impersonated user's own credentials",
   'as-uid': "use the impersonated user's own credentials",
   'as-groups': "use the impersonated user's own credentials",
   'as-user-extra': "use the impersonated user's own credentials",
-  'proxy-url': 'use a server that can be reached directly',
 };
 
 /**
@@ -102,6 +101,7 @@ function accessOf(files: readonly Section[], contextName: string | undefined): C
   const cluster = findSection(files, 'cluster', clusterName);
   const server = textOf(cluster, 'server');
   if (!server) throw new Error(`kubeconfig: cluster "${clusterName}" has no server`);
+  checkProxy(cluster, clusterName);
   const caFile = pathOf(cluster, 'certificate-authority');
   const connection = {
     server: server.replace(/\/+$/, ''),
@@ -113,6 +113,23 @@ function accessOf(files: readonly Section[], contextName: string | undefined): C
   const userName = textOf(context, 'user');
   if (!userName) return connection;
   return { ...connection, ...credentialsOf(findSection(files, 'user', userName), pluginCluster(cluster, connection)) };
+}
+
+/** The warnings that this process has emitted. A command may load the same kubeconfig several times. */
+const warned = new Set<string>();
+
+/**
+ * Connecting without the proxy is safe if the server's certificate is verified. Otherwise the same address might be
+ * another cluster, which would get the credentials and the writes.
+ */
+function checkProxy(cluster: Section, name: string): void {
+  if (!textOf(cluster, 'proxy-url')) return;
+  const field = `kubeconfig: cluster "${name}": the field "proxy-url"`;
+  if (cluster.fields['insecure-skip-tls-verify'] === true)
+    throw new Error(`${field} is not supported: use a server that can be reached directly`);
+  const warning = `${field} is ignored, so the server must be reachable directly`;
+  if (!warned.has(warning)) process.emitWarning(warning);
+  warned.add(warning);
 }
 
 function credentialsOf(user: Section, cluster: object): Credentials & Pick<ClusterAccess, 'credentials'> {

@@ -29,11 +29,18 @@ const known = {
   delete: { ...deletion, dryRun: 'object', orphanDependents: 'boolean' },
   deleteCollection: { ...list, ...deletion },
   preconditions: { uid: 'string', resourceVersion: 'string' },
-  informer: { ...selection, onAdd: 'function', onUpdate: 'function', onDelete: 'function' },
+  informer: { ...selection, onAdd: 'function', onUpdate: 'function', onDelete: 'function', waitForKindMs: 'number' },
 } as const satisfies Record<string, Types>;
 
+export type Call = keyof typeof known;
+
+/** Returns the type of each option of the call. */
+export function knownOptions(call: Call): Types {
+  return known[call];
+}
+
 /** @throws ApiError BadRequest */
-export function checkOptions(call: keyof typeof known, options: unknown): void {
+export function checkOptions(call: Call, options: unknown): void {
   if (options === undefined) return;
   if (typeof options !== 'object' || options === null) throw invalid(call, 'the options must be an object');
   const types: Types = known[call];

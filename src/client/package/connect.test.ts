@@ -2,6 +2,7 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { type Ensure, ensureDefinition } from '../../apiserver/ensure-definition.ts';
 import { type HttpHarness, startHttpHarness } from '../../apiserver/testing/http-harness.ts';
 import { rereadIntervalMs } from '../credentials/files.ts';
 import { HttpClient } from '../http-client.ts';
@@ -50,8 +51,8 @@ function keep<T extends { close(): void }>(client: T): T {
 }
 
 const clientOf = (user: object) => keep(new HttpClient(loadKubeconfig(kubeconfigOf(user))));
-const admin = async () =>
-  keep(await connect({ kubeconfig: kubeconfigOf({ 'client-certificate': 'admin.crt', 'client-key': 'admin.key' }) }));
+const adminUser = { 'client-certificate': 'admin.crt', 'client-key': 'admin.key' };
+const admin = async (options: object = {}) => keep(await connect({ kubeconfig: kubeconfigOf(adminUser), ...options }));
 
 /** Creates a service account that may use `verbs` on ConfigMaps, and returns its token. */
 async function tokenOf(name: string, verbs = ['create']): Promise<string> {
@@ -187,11 +188,22 @@ describe('kubeconfigs', () => {
     [{ 'auth-provider': { name: 'oidc' } }, {}, '"auth-provider" is not supported'],
     [{ username: 'a', password: 'b' }, {}, '"username" is not supported'],
     [{ token: 't', as: 'viewer' }, {}, '"as" is not supported'],
-    [{ token: 't' }, { 'proxy-url': 'http://proxy.invalid' }, '"proxy-url" is not supported'],
+    [
+      { token: 't' },
+      { 'proxy-url': 'http://proxy.invalid', 'insecure-skip-tls-verify': true },
+      '"proxy-url" is not supported',
+    ],
     [{ 'client-certificate': 'admin.crt' }, {}, 'client-key is not'],
     [{ exec: { command: 'sh', apiVersion: 'client.authentication.k8s.io/v1alpha1' } }, {}, 'exec.apiVersion'],
   ])('user %j with cluster %j is rejected', (user, clusterFields, message) => {
     expect(() => loadKubeconfig(kubeconfigOf(user, clusterFields))).toThrow(message);
+  });
+
+  it('proxy-url is ignored with a warning that hides the URL, if the server is verified', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const file = kubeconfigOf({ token: await tokenOf('direct') }, { 'proxy-url': 'http://me:secret@proxy.invalid' });
+    expect(await whoAmI(keep(new HttpClient(loadKubeconfig(file))))).toBe('direct');
+    expect(warn.mock.calls).toEqual([[expect.stringMatching(/^(?!.*secret).*"proxy-url" is ignored/)]]);
   });
 
   it('unsupported legacy credentials are ignored when the user has a token', () => {
@@ -214,6 +226,11 @@ describe('calls', () => {
       ['delete', key, { propagationPolicy: 'orphan' }],
       ['deleteCollection', { namespace, selector: 'a=b' }],
       ['list', { namespace, selector: 'a=b' }],
+      ['list', { namespace, labels: { a: 'b' } }],
+      ['list', { nameSpace: namespace }],
+      ['list', { labelSelector: { a: 'b' } }],
+      ['list', { limit: 'one' }],
+      ['deleteCollection', key],
       ['create', configMap('dry'), { dryRun: true }],
       ['update', { ...kept, ...change }, undefined, { dryRun: true }],
       ['patch', key, 'merge', change, undefined, { dryRun: true }],
@@ -224,6 +241,52 @@ describe('calls', () => {
     for (const [name, ...args] of calls)
       await expect(untyped[name]!(kinds.configMaps, ...args), name).rejects.toMatchObject({ reason: 'BadRequest' });
     expect(await client.get(kinds.configMaps, key)).toEqual(kept);
+  });
+
+  it('a value of another type is converted if its meaning is clear', async () => {
+    const client = await admin();
+    const { metadata } = await client.create(kinds.configMaps, configMap('first'));
+    await client.create(kinds.configMaps, configMap('second'));
+    const count = async (options: object) => (await client.list(kinds.configMaps, options)).items.length;
+    expect(await count({ limit: '1', resourceVersion: Number(metadata!.resourceVersion) })).toBe(1);
+    expect(await count({ fieldSelector: ['metadata.name=first', 'metadata.namespace=default'] })).toBe(1);
+  });
+
+  it('a harmless unknown option is ignored, and reported once', async () => {
+    const onProblem = vi.fn();
+    const client = await admin({ onProblem });
+    const key = { namespace, name: 'harmless' };
+    await (client.create as (...args: unknown[]) => unknown)(kinds.configMaps, configMap(key.name), { timeoutMs: 1 });
+    for (const _ of [1, 2]) expect((await client.list(kinds.configMaps, key)).items).not.toEqual([]);
+    expect(onProblem.mock.calls.flat()).toEqual([
+      'create: the unknown option "timeoutMs" is ignored',
+      'list: the unknown option "name" is ignored',
+    ]);
+  });
+
+  it('informer() waits for a CustomResourceDefinition, and says so', async () => {
+    const { promise: told, resolve: onProblem } = Promise.withResolvers<string>();
+    const client = await admin({ onProblem });
+    const lamps = { group: 'example.com', version: 'v1', resource: 'lamps' };
+    const informer = client.informer(lamps);
+    expect(await Promise.race([told, informer])).toContain('waiting for lamps.example.com/v1');
+    const versions = [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } }];
+    const spec = { group: lamps.group, scope: 'Cluster', names: { plural: 'lamps', kind: 'Lamp' }, versions };
+    const ensure: Ensure = (resource, object) => http.client.create(resource, object).then(() => true);
+    const definition = { metadata: { name: 'lamps.example.com' }, spec };
+    await ensureDefinition(http.client, ensure, definition, { updatesSchema: false, establishes: true });
+    expect((await informer).list()).toEqual([]);
+  });
+
+  it('informer() rejects for a kind that does not appear in time, or that cannot be a custom resource', async () => {
+    const stop = new AbortController();
+    const client = await admin({
+      onProblem: (text: string) => text.includes('aborted') && stop.abort(new Error('stop')),
+    });
+    const kind = (group: string, resource = 'missing') => ({ group, version: 'v1', resource });
+    await expect(client.informer(kind('apps'))).rejects.toMatchObject({ code: 404 });
+    await expect(client.informer(kind('a.test'), { waitForKindMs: 50 })).rejects.toMatchObject({ code: 404 });
+    await expect(client.informer(kind('a.test', 'aborted'), { signal: stop.signal })).rejects.toThrow('stop');
   });
 
   it('server-side apply uses trimast-client as the default field manager', async () => {

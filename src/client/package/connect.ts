@@ -18,10 +18,12 @@ import type {
   PatchType,
   WatchEvent,
 } from '../types.ts';
-import { checkOptions, checkSubresource } from './check-options.ts';
+import { type Call, checkSubresource } from './check-options.ts';
 import { findAccess } from './find-access.ts';
 import type { Kind } from './kinds.ts';
+import { tolerateOptions } from './tolerate-options.ts';
 import type { Cluster, ConnectOptions, InformerOptions, Informer as PublicInformer } from './types.ts';
+import { defaultWaitForKindMs, waitForKind } from './wait-for-kind.ts';
 
 /**
  * The HTTP statuses for which `informer()` rejects, if its initial check gets one. A running informer retries every
@@ -29,12 +31,15 @@ import type { Cluster, ConnectOptions, InformerOptions, Informer as PublicInform
  */
 const lastingStatuses = [400, 401, 403, 404, 405, 422];
 
+/** The limit on the ignored options that one client reports. */
+const maxIgnoredOptions = 100;
+
 /**
  * Resolves when the cluster has responded.
  * @throws ApiError, or Error if no cluster configuration is found
  */
-export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
-  checkOptions('connect', options);
+export async function connect(given: ConnectOptions = {}): Promise<Cluster> {
+  const options = tolerateOptions('connect', given, (message) => notify(given.onProblem, message)) ?? {};
   const access = findAccess(options);
   const cluster = new ConnectedCluster(access, options);
   try {
@@ -46,16 +51,25 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
   return cluster;
 }
 
+function notify(onProblem: ConnectOptions['onProblem'], message: string): void {
+  if (typeof onProblem === 'function') onProblem(message);
+  else process.emitWarning(`trimast/client: ${message}`);
+}
+
 class ConnectedCluster extends MastersClient implements Cluster {
   readonly namespace: string;
   readonly #program: string;
   readonly #log: Logger;
+  readonly #onProblem: ConnectOptions['onProblem'];
+  /** The messages about ignored options that have been reported. */
+  readonly #ignored = new Set<string>();
   readonly #closed = new AbortController();
 
   constructor(access: ClusterAccess, { program = 'trimast-client', onProblem }: ConnectOptions) {
     super(access, { program });
     this.namespace = access.namespace;
     this.#program = program;
+    this.#onProblem = onProblem;
     const tell = (about: { error?: unknown; err?: unknown }, message: string) =>
       onProblem?.(`${message}: ${String(about.error ?? about.err ?? '')}`);
     this.#log = { warn: tell, error: tell } as unknown as Logger;
@@ -80,12 +94,15 @@ class ConnectedCluster extends MastersClient implements Cluster {
   }
 
   async informer<T extends TypedObject>(kind: Kind<T>, options: InformerOptions<T> = {}): Promise<PublicInformer<T>> {
-    checkOptions('informer', options);
-    const { onAdd, onUpdate, onDelete, signal, ...selection } = options;
+    const { onAdd, onUpdate, onDelete, signal, waitForKindMs, ...selection } = this.#accept('informer', options) ?? {};
     const stopped = new AbortController();
     const ended = AbortSignal.any([stopped.signal, this.#closed.signal, ...(signal ? [signal] : [])]);
     // The informer would retry every failure forever, so permanent errors are detected first and thrown to the caller.
-    await this.#probe(kind, { ...selection, signal: ended }).catch((error: unknown) => {
+    await waitForKind(kind, () => this.#probe(kind, { ...selection, signal: ended }), {
+      timeoutMs: waitForKindMs ?? defaultWaitForKindMs,
+      signal: ended,
+      onWait: (message) => notify(this.#onProblem, message),
+    }).catch((error: unknown) => {
       if (error instanceof ApiError && lastingStatuses.includes(error.code)) throw error;
     });
     const handler = {
@@ -113,22 +130,19 @@ class ConnectedCluster extends MastersClient implements Cluster {
   }
 
   override async get<T extends TypedObject>(kind: Kind<T>, key: ObjectKey, options?: GetOptions): Promise<T> {
-    checkOptions('get', options);
-    return super.get(kind, key, options);
+    return super.get(kind, key, this.#accept('get', options));
   }
 
   override async list<T extends TypedObject>(kind: Kind<T>, options?: ListOptions): Promise<ListResult<T>> {
-    checkOptions('list', options);
-    return super.list(kind, options);
+    return super.list(kind, this.#accept('list', options));
   }
 
   override async *watch<T extends TypedObject>(kind: Kind<T>, options: ListOptions = {}): AsyncIterable<WatchEvent<T>> {
-    checkOptions('watch', options);
-    yield* super.watch<T>(kind, options);
+    yield* super.watch<T>(kind, this.#accept('watch', options) ?? {});
   }
 
   override async create<T extends TypedObject>(kind: Kind<T>, object: T, options?: never): Promise<T> {
-    checkOptions('create', options);
+    this.#accept('create', options);
     return super.create(kind, object);
   }
 
@@ -137,7 +151,7 @@ class ConnectedCluster extends MastersClient implements Cluster {
     objects: readonly TypedObject[],
     options?: never,
   ): Promise<Creation[]> {
-    checkOptions('createMany', options);
+    this.#accept('createMany', options);
     return super.createMany(kind, objects);
   }
 
@@ -148,7 +162,7 @@ class ConnectedCluster extends MastersClient implements Cluster {
     options?: never,
   ): Promise<T> {
     checkSubresource('update', subresource);
-    checkOptions('update', options);
+    this.#accept('update', options);
     return super.update(kind, object, subresource);
   }
 
@@ -161,24 +175,30 @@ class ConnectedCluster extends MastersClient implements Cluster {
     options?: PatchOptions,
   ): Promise<T> {
     checkSubresource('patch', subresource);
-    checkOptions('patch', options);
-    const fieldManager = options?.fieldManager ?? (type === 'apply' ? this.#program : undefined);
-    return super.patch(kind, key, type, patch, subresource, { ...options, fieldManager });
+    const accepted = this.#accept('patch', options);
+    const fieldManager = accepted?.fieldManager ?? (type === 'apply' ? this.#program : undefined);
+    return super.patch(kind, key, type, patch, subresource, { ...accepted, fieldManager });
   }
 
   override async delete(kind: Kind<TypedObject>, key: ObjectKey, options?: DeleteOptions): Promise<void> {
-    checkOptions('delete', options);
-    return super.delete(kind, key, options);
+    return super.delete(kind, key, this.#accept('delete', options));
   }
 
   override async deleteCollection(kind: Kind<TypedObject>, options: ListOptions & DeleteOptions): Promise<void> {
-    checkOptions('deleteCollection', options);
-    return super.deleteCollection(kind, options);
+    return super.deleteCollection(kind, this.#accept('deleteCollection', options));
   }
 
   override close(): void {
     this.#closed.abort();
     super.close();
+  }
+
+  #accept<T>(call: Call, options: T): T {
+    return tolerateOptions(call, options, (message) => {
+      if (this.#ignored.has(message) || this.#ignored.size >= maxIgnoredOptions) return;
+      this.#ignored.add(message);
+      notify(this.#onProblem, message);
+    });
   }
 
   #start<T extends TypedObject>(

@@ -30,7 +30,7 @@ export interface ConnectOptions {
   readonly program?: string | undefined;
   /**
    * Called for failures that the client retries automatically, such as an informer's broken watch, and when an
-   * informer's handler throws.
+   * informer's handler throws. It also gets notices, such as an ignored option, which are process warnings without it.
    */
   readonly onProblem?: ((message: string) => void) | undefined;
 }
@@ -87,6 +87,11 @@ export interface InformerOptions<T> extends Selection {
   readonly onAdd?: ((object: T) => void) | undefined;
   readonly onUpdate?: ((object: T, old: T) => void) | undefined;
   readonly onDelete?: ((last: T) => void) | undefined;
+  /**
+   * How long `informer()` waits for the CustomResourceDefinition of its kind before it rejects with `NotFound`. Default
+   * 30,000. `Infinity` is allowed.
+   */
+  readonly waitForKindMs?: number | undefined;
   /** Stops the informer. Before the first list has arrived, `informer()` rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }

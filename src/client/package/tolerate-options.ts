@@ -1,0 +1,42 @@
+/**
+ * Accepts the loose options of JavaScript callers where that is harmless. What remains goes to `checkOptions`, which
+ * refuses everything that could change which cluster, objects or effect a call has. Pure.
+ */
+import { type Call, checkOptions, knownOptions } from './check-options.ts';
+
+const readingCalls: readonly Call[] = ['get', 'list', 'watch', 'informer'];
+/** An ignored filter would return more objects than the caller meant, who may go on to delete them. */
+const looksLikeFilter = /select|label|field|filter|query|where|namespace|^ns$/i;
+/** These options do not change what a write does to an object's content, or which cluster it goes to. */
+const harmlessEverywhere = /^(timeout(Ms|Seconds)?|signal|pretty|fieldManager)$/;
+
+/**
+ * Returns the options with converted values, and without harmless unknown ones, which are passed to `onIgnored`.
+ * @throws ApiError BadRequest
+ */
+export function tolerateOptions<T>(call: Call, options: T, onIgnored: (message: string) => void): T {
+  if (options === undefined || options === null) return undefined as T;
+  if (typeof options !== 'object') checkOptions(call, options);
+  const types = knownOptions(call);
+  const kept: [string, unknown][] = [];
+  for (const [name, value] of Object.entries(options)) {
+    if (Object.hasOwn(types, name)) kept.push([name, converted(name, value, types[name]!)]);
+    else if (!isHarmless(call, name)) kept.push([name, value]);
+    else if (value !== undefined && value !== null) onIgnored(`${call}: the unknown option "${name}" is ignored`);
+  }
+  const result = Object.fromEntries(kept);
+  checkOptions(call, result);
+  return result as T;
+}
+
+function isHarmless(call: Call, name: string): boolean {
+  return harmlessEverywhere.test(name) || (readingCalls.includes(call) && !looksLikeFilter.test(name));
+}
+
+function converted(name: string, value: unknown, type: string): unknown {
+  if (type === 'number' && typeof value === 'string' && /^\d+$/.test(value)) return Number(value);
+  if (type === 'string' && (Number.isSafeInteger(value) || typeof value === 'bigint')) return String(value);
+  const isConditionList =
+    Array.isArray(value) && value.length > 0 && value.every((one) => one && typeof one === 'string');
+  return name.endsWith('Selector') && isConditionList ? value.join(',') : value;
+}
