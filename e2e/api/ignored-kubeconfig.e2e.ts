@@ -42,6 +42,13 @@ test('when KUBECONFIG names another cluster, a read on a terminal warns without 
   expect(stdout).not.toContain('yes/no');
 });
 
+test.each(['backup restore missing.backup', 'image load missing.tar', 'stop no-such-member'])(
+  'when KUBECONFIG names another cluster, "%s", which cannot follow it, asks on a terminal too',
+  (line) => {
+    expect(onTerminal(line, 'no\n').stdout).toMatch(/It cannot follow KUBECONFIG.*yes\/no.*canceled/s);
+  },
+);
+
 test('a KUBECONFIG that names another user of the same cluster causes a warning', async () => {
   const viewer = join(cluster.dir, 'viewer.kubeconfig');
   const { clusters, contexts, users, ...rest } = await cluster.json<Record<string, object[]>>('config view --raw');

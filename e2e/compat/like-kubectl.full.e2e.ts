@@ -263,7 +263,7 @@ describe('reading', () => {
     ['get lamps -o json', 0],
     ['get svc talker -o json', 0],
     ['get svc talker -o json --show-managed-fields', 0],
-    ['get cm a -l late=true', 2],
+    ['get cm a -l late=true -o name', 2],
     ['get cm a -A', 2],
     ['get cm/a b', 2],
     ['get nothing', 2],

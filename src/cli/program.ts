@@ -1,6 +1,7 @@
 /** The command tree. A command's code is loaded only when it is run. */
 import type { Command } from 'commander';
 import { ownVersion } from './commands/version.ts';
+import { requestedRelease } from './compat/release.ts';
 import { addApiCommands } from './declarations/api.ts';
 import { addBackupCommands } from './declarations/backup.ts';
 import { addChaosCommands } from './declarations/chaos.ts';
@@ -58,6 +59,7 @@ export function createProgram(): Command {
   addNodeCommands(program);
   addHelpCommands(program);
   restrictOutputFormats(program);
+  program.hook('preAction', () => void requestedRelease());
   program.hook('preAction', (_, command) =>
     checkInheritedOptions(command, (text) => process.stderr.write(`warning: ${text}\n`)),
   );

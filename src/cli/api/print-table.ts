@@ -67,7 +67,7 @@ function linesOf({ resource, table }: ResourceTable, withType: boolean, options:
 }
 
 /** Cells hold users' text, such as the message of an Event: it must not break the row or control the terminal. */
-function cellText(cell: unknown): string {
+export function cellText(cell: unknown): string {
   const text = typeof cell === 'object' && cell !== null ? JSON.stringify(cell) : String(cell ?? '');
   return text
     .replace(/[\f\n\r].*/s, '...')

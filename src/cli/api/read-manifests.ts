@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TypedObject } from '../../api/types.ts';
 import { decodeText } from '../../lib/config/decode-text.ts';
-import { readDocuments } from '../../lib/yaml/index.ts';
+import { anchoredKeys, readDocuments } from '../../lib/yaml/index.ts';
 import { CliError } from '../cli-error.ts';
 
 export type Manifest = TypedObject & {
@@ -11,6 +11,13 @@ export type Manifest = TypedObject & {
   kind: string;
   metadata: { name: string; namespace?: string; annotations?: Record<string, string> | undefined };
 };
+
+const anchored = new WeakMap<object, readonly string[]>();
+
+/** Returns the top-level keys that define YAML anchors in a manifest that this module has read. */
+export function anchoredKeysOf(manifest: Manifest): readonly string[] {
+  return anchored.get(manifest) ?? [];
+}
 
 /**
  * @param onSkip if given, a file in a directory is skipped when `FILE.skip` exists next to it, as in k3s
@@ -46,7 +53,11 @@ export function readManifests(
 export function parseManifests(text: string, source: string): Manifest[] {
   let values: (Manifest & { items?: Manifest[] })[];
   try {
-    values = readDocuments(text).map(({ value }) => value as Manifest);
+    values = readDocuments(text).map((document) => {
+      const keys = anchoredKeys(document);
+      if (keys.length > 0) anchored.set(document.value as Manifest, keys);
+      return document.value as Manifest;
+    });
   } catch (cause) {
     throw new CliError(`${source}: ${(cause as Error).message}`, { cause, exitCode: 2 });
   }

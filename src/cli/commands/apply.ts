@@ -5,8 +5,9 @@ import { ApiError, isReason } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { objectPath, resourcePath } from '../../client/paths.ts';
 import { type ApiOptions, type ApiSession, type ObjectLocation, withSession } from '../api/api-session.ts';
+import { refusesOnlyHelperKeys } from '../api/helper-keys.ts';
 import { lastApplied, withLastApplied } from '../api/last-applied.ts';
-import { type Manifest, placedIn, readManifests } from '../api/read-manifests.ts';
+import { anchoredKeysOf, type Manifest, placedIn, readManifests } from '../api/read-manifests.ts';
 import { type DryRunOption, dryRunQuery, dryRunSuffix, Failures, typeName } from '../api/results.ts';
 import { threeWayPatch } from '../api/three-way-patch.ts';
 import { CliError } from '../cli-error.ts';
@@ -35,11 +36,9 @@ export async function apply(options: ApplyOptions): Promise<void> {
       await failures.attempt(async () => {
         const location = await session.locate(manifest);
         const label = `${typeName(location.resource)}/${location.name}`;
-        const result = await applyOne(session, location, placedIn(location.namespace, manifest), options).catch(
-          (cause: Error) => {
-            throw cause instanceof ApiError && cause.cause ? cause : new CliError(label, { cause });
-          },
-        );
+        const result = await applyWithHelperKeys(session, location, manifest, options).catch((cause: Error) => {
+          throw cause instanceof ApiError && cause.cause ? cause : new CliError(label, { cause });
+        });
         process.stdout.write(`${label} ${result}${dryRunSuffix(options)}\n`);
       });
     }
@@ -47,7 +46,29 @@ export async function apply(options: ApplyOptions): Promise<void> {
   });
 }
 
-async function applyOne(session: ApiSession, location: ObjectLocation, manifest: Manifest, options: ApplyOptions) {
+/** Without `--validate`, unknown fields are errors, but helper keys such as `x-common` are dropped with a warning. */
+async function applyWithHelperKeys(
+  session: ApiSession,
+  location: ObjectLocation,
+  manifest: Manifest,
+  options: ApplyOptions,
+): Promise<string> {
+  const placed = placedIn(location.namespace, manifest);
+  try {
+    return await applyOne(session, location, placed, options);
+  } catch (error) {
+    if (options.validate !== undefined || !refusesOnlyHelperKeys(error, anchoredKeysOf(manifest))) throw error;
+    return applyOne(session, location, placed, { ...options, validate: 'warn' });
+  }
+}
+
+/** Returns the word that describes the result, such as `created`. */
+export async function applyOne(
+  session: ApiSession,
+  location: ObjectLocation,
+  manifest: Manifest,
+  options: ApplyOptions,
+): Promise<string> {
   const { resource, namespace, name } = location;
   const path = objectPath(resource, location);
   const query = {

@@ -34,22 +34,22 @@ export async function deleteObjects(
       session.warn('deleting cluster-scoped resources, not scoped to the provided namespace');
     if (options.force) session.warn('--force does not wait for containers to stop; they may keep running');
     const failures = new Failures();
-    const remaining: { location: ObjectLocation; uid: string | undefined }[] = [];
+    const remaining: { location: ObjectLocation; object: TypedObject }[] = [];
     for (const location of options.filename ? containersLast(locations) : locations) {
       const response = await failures.attempt(() => deleteOne(session, location, options));
-      if (response?.metadata?.deletionTimestamp) remaining.push({ location, uid: response.metadata.uid });
+      if (response?.metadata?.deletionTimestamp) remaining.push({ location, object: response });
     }
     if (options.wait !== 'false' && options.dryRun !== 'server') {
       const timeout = options.timeout ? AbortSignal.timeout(options.timeout) : undefined;
-      for (const { location, uid } of remaining)
-        await failures.attempt(() => waitUntilDeleted(session, location, uid, timeout));
+      for (const { location, object } of remaining)
+        await failures.attempt(() => waitUntilDeleted(session, location, object.metadata?.uid, timeout, object));
     }
     failures.throwIfAny();
   });
 }
 
 /** Gives bare names the type of the first argument: `secret/a b` means two Secrets. */
-function argumentsOf(typed: string | undefined, names: readonly string[]): string[] {
+export function argumentsOf(typed: string | undefined, names: readonly string[]): string[] {
   if (typed === undefined) return [];
   const prefix = typed.slice(0, typed.indexOf('/') + 1);
   return [typed, ...names.map((name) => (name.includes('/') ? name : prefix + name))];

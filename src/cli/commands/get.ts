@@ -10,7 +10,7 @@ import { Failures, typeName } from '../api/results.ts';
 import { listWithVersion, pageSize, type Query, resolveQueries, type SelectionOptions } from '../api/selection.ts';
 import { usageError } from '../usage-error.ts';
 
-const tableAccept = 'application/json;as=Table;v=v1;g=meta.k8s.io';
+export const tableAccept = 'application/json;as=Table;v=v1;g=meta.k8s.io';
 
 export interface GetOptions extends SelectionOptions, TableOptions {
   readonly ignoreNotFound?: boolean | undefined;
@@ -29,7 +29,8 @@ export async function get(
   if (showManagedFields && output !== 'json' && output !== 'yaml')
     throw usageError('--show-managed-fields needs -o json or -o yaml');
   await withSession(options, async (session) => {
-    const queries = await resolveQueries(session, [typed ?? [], names ?? []].flat(), options);
+    const args = [typed ?? [], names ?? []].flat();
+    const queries = await resolveQueries(session, args, withoutIgnoredSelector(session, args, options));
     const failures = new Failures();
     const fetchAll = async <T>(fetch: (query: Query) => Promise<T[]>): Promise<T[]> => {
       const results: T[][] = [];
@@ -60,6 +61,17 @@ export async function get(
     }
     failures.throwIfAny();
   });
+}
+
+/**
+ * Drops `--selector`, with a warning, if the arguments name one object, because released scripts pass both. `-o name`
+ * still refuses it: that output is usually passed on to a command that changes the objects.
+ */
+export function withoutIgnoredSelector(session: ApiSession, args: readonly string[], options: GetOptions): GetOptions {
+  const namesOneObject = /^[^/,]+\/[^/]+$/.test(args.join('/'));
+  if (!options.selector || !namesOneObject || options.output === 'name') return options;
+  session.warn('--selector is ignored, because an object is named');
+  return { ...options, selector: undefined };
 }
 
 function nothingFound(queries: readonly Query[]): string {

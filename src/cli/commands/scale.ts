@@ -37,7 +37,7 @@ export async function scale(
   });
 }
 
-async function scaleOne(session: ApiSession, location: ObjectLocation, options: ScaleOptions): Promise<void> {
+export async function scaleOne(session: ApiSession, location: ObjectLocation, options: ScaleOptions): Promise<void> {
   const { resource, name } = location;
   const { replicas, currentReplicas, dryRun } = options;
   if (!resource.subresources.includes('scale')) throw new CliError(`${resource.resource} cannot be scaled`);

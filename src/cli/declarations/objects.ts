@@ -4,6 +4,9 @@
  */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseDurationMs } from '../../lib/duration.ts';
+import type { ApplyOptions } from '../commands/apply.ts';
+import type { ScaleOptions } from '../commands/scale.ts';
+import { releaseFor } from '../compat/release.ts';
 import { SwitchOption } from '../options/flag-syntax.ts';
 import { anywhereCommand, collect, wholeNumber } from './shared.ts';
 
@@ -35,7 +38,11 @@ export function addObjectCommands(program: Command): void {
     .option('--server-side', 'use server-side apply')
     .option('--force-conflicts', 'with --server-side: take over fields that others manage')
     .option('--field-manager <name>', 'name of the field manager (default: the name that kubectl uses)')
-    .action(async (_, command: Command) => (await import('../commands/apply.ts')).apply(command.optsWithGlobals()));
+    .action(async (_, command: Command) => {
+      const options = command.optsWithGlobals<ApplyOptions>();
+      if (releaseFor('apply', options)) return (await import('../compat/writes.ts')).applyAsReleased(options);
+      return (await import('../commands/apply.ts')).apply(options);
+    });
   selectingCommand('get', 'show objects: TYPE[,TYPE...] [NAME...], TYPE/NAME... or all')
     .option('-o, --output <format>', 'wide, json, yaml or name')
     .option(...fieldSelector)
@@ -44,9 +51,12 @@ export function addObjectCommands(program: Command): void {
     .option('--no-headers', 'omit the header of tables')
     .option('--show-labels', 'add a column of labels')
     .option('--show-managed-fields', 'keep managedFields in JSON and YAML')
-    .action(async (resource: string | undefined, names: string[], _, command: Command) =>
-      (await import('../commands/get.ts')).get(resource, names, command.optsWithGlobals()),
-    );
+    .action(async (resource: string | undefined, names: string[], _, command: Command) => {
+      const options = command.optsWithGlobals();
+      const release = releaseFor('get', options);
+      if (release) return (await import('../compat/get.ts')).getAsReleased(release, resource, names, options);
+      return (await import('../commands/get.ts')).get(resource, names, options);
+    });
   selectingCommand('delete', 'delete objects and wait until they are gone')
     .option(...fieldSelector)
     .option(...all)
@@ -64,17 +74,23 @@ export function addObjectCommands(program: Command): void {
     .addOption(new SwitchOption('--wait', 'wait until the objects are gone (default: true)', ['true', 'false'], 'true'))
     .option('--timeout <time>', 'time limit for the wait, such as 30s (default: none)', durationMs)
     .addOption(dryRun())
-    .action(async (resource: string | undefined, names: string[], _, command: Command) =>
-      (await import('../commands/delete.ts')).deleteObjects(resource, names, command.optsWithGlobals()),
-    );
+    .action(async (resource: string | undefined, names: string[], _, command: Command) => {
+      const options = command.optsWithGlobals();
+      if (releaseFor('delete', options))
+        return (await import('../compat/writes.ts')).deleteAsReleased(resource, names, options);
+      return (await import('../commands/delete.ts')).deleteObjects(resource, names, options);
+    });
   selectingCommand('scale', 'set the number of replicas')
     .requiredOption('--replicas <n>', 'desired number of replicas', wholeNumber)
     .option('--current-replicas <n>', 'fail unless the object has this many replicas now', wholeNumber)
     .option(...all)
     .addOption(dryRun())
-    .action(async (resource: string | undefined, names: string[], _, command: Command) =>
-      (await import('../commands/scale.ts')).scale(resource, names, command.optsWithGlobals()),
-    );
+    .action(async (resource: string | undefined, names: string[], _, command: Command) => {
+      const options = command.optsWithGlobals<ScaleOptions>();
+      if (releaseFor('scale', options))
+        return (await import('../compat/writes.ts')).scaleAsReleased(resource, names, options);
+      return (await import('../commands/scale.ts')).scale(resource, names, options);
+    });
   objectCommand(
     'logs [name] [container]',
     'print the log of a pod, TYPE/NAME or local component; without a name, merge the logs of many pods',

@@ -3,6 +3,7 @@
  * `reach/confirm-cluster.ts`.
  */
 import type { Command } from 'commander';
+import type { Reach } from '../reach/confirm-cluster.ts';
 import { fullName } from './command-tree.ts';
 import { onlyReads } from './read-only-commands.ts';
 
@@ -15,15 +16,21 @@ export async function checkIgnoredKubeconfig(command: Command): Promise<void> {
   const { dir, kubeconfig, yes, dryRun } = command.optsWithGlobals();
   if (!variable || dir !== undefined || kubeconfig !== undefined) return;
   const name = fullName(command).replace(/^\S+ /, '');
-  const selectsCluster =
-    name === 'kubectl'
-      ? !namesKubeconfig(command.args)
-      : !followingKubeconfig.includes(name) &&
-        command.options.some(({ long, hidden }) => long === '--kubeconfig' && !hidden);
-  if (!selectsCluster) return;
+  const reach = reachOf(name, command);
+  if (!reach) return;
   const isDryRun = Boolean(dryRun) && dryRun !== 'none';
   const { confirmCluster } = await import('../reach/confirm-cluster.ts');
-  await confirmCluster(variable, !yes && !isDryRun && !onlyReads(name, command.args), name === 'kubectl');
+  await confirmCluster(variable, !yes && !isDryRun && !onlyReads(name, command.args), reach);
+}
+
+/** Returns undefined if the command selects no cluster, or if the user could not mistake which one it selects. */
+function reachOf(name: string, { args, options }: Command): Reach | undefined {
+  if (name === 'kubectl') return namesKubeconfig(args) ? undefined : 'kubectl';
+  if (name === 'up' || followingKubeconfig.includes(name)) return undefined;
+  const kubeconfig = options.find(({ long }) => long === '--kubeconfig');
+  if (kubeconfig) return kubeconfig.hidden ? 'host' : 'anywhere';
+  if (name === 'image load') return 'host';
+  return options.some(({ long }) => long === '--dir') ? 'folder' : undefined;
 }
 
 /** Whether kubectl's arguments include `--kubeconfig`. Arguments after `--` belong to a command in a container. */

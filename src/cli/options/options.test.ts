@@ -44,6 +44,15 @@ test.each(withOutput.map((command) => fullName(command).replace('trimast ', ''))
   await expect(parse(`${name} -o xml`)).rejects.toThrow("argument 'xml' is invalid. Allowed choices are");
 });
 
+test.each(['status', 'certs', 'member list', 'volume list'])('%s -o wide prints the default text', async (name) => {
+  expect((await parse(`${name} -o wide`)).options.output).toBeUndefined();
+  expect((await parse(`${name} -o json`)).options.output).toBe('json');
+});
+
+test.each(['get pods', 'volume backup list'])('%s keeps its own -o wide', async (name) => {
+  expect((await parse(`${name} -o wide`)).options.output).toBe('wide');
+});
+
 describe("a parent's option", () => {
   test.each([
     ['--kubeconfig prod down --purge', '"trimast down" does not take --kubeconfig'],

@@ -3,7 +3,8 @@
  * write. Pure.
  */
 
-const readingCommand = /^(status|doctor|get|logs)$|(^| )(list|show|explain|where|images|env|status)$|^config get$/;
+const readingCommand =
+  /^(status|doctor|get|logs|certs)$|(^| )(list|show|explain|where|images|env|status)$|^config get$/;
 const readingKubectl =
   /^(get|describe|logs|top|explain|events|diff|wait|version|api-resources|api-versions|cluster-info|completion|help|auth (can-i|whoami)|rollout (status|history)|config (view|current-context|get-\w+))( |$)/;
 

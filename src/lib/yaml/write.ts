@@ -8,7 +8,7 @@ import { staysText } from './resolve-scalar.ts';
  */
 const needsEscape = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
 
-export function writeYaml(value: unknown): string {
+export function writeYaml(value: unknown, layout: { indentSeq?: boolean; lineWidth?: number } = {}): string {
   const document = new Document(value, { aliasDuplicateObjects: false });
   visit(document, {
     Scalar(_, node) {
@@ -16,11 +16,12 @@ export function writeYaml(value: unknown): string {
       if (needsQuotes(node.value)) node.type = 'QUOTE_DOUBLE';
     },
   });
-  // Like Kubernetes, do not indent lists under their key, and do not fold long lines.
+  // By default, as in Kubernetes, do not indent lists under their key, and do not fold long lines.
   const text = document.toString({
     indentSeq: false,
     lineWidth: 0,
     doubleQuotedMinMultiLineLength: Number.POSITIVE_INFINITY,
+    ...layout,
   });
   // Escaping in the output is safe, because every string with these characters was double-quoted above.
   return text.replace(needsEscape, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
