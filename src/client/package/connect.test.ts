@@ -2,7 +2,7 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { type Ensure, ensureDefinition } from '../../apiserver/ensure-definition.ts';
+import { planNames } from '../../api/kinds/custom-resource-definition/plan-names.ts';
 import { type HttpHarness, startHttpHarness } from '../../apiserver/testing/http-harness.ts';
 import { rereadIntervalMs } from '../credentials/files.ts';
 import { HttpClient } from '../http-client.ts';
@@ -272,9 +272,9 @@ describe('calls', () => {
     expect(await Promise.race([told, informer])).toContain('waiting for lamps.example.com/v1');
     const versions = [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } }];
     const spec = { group: lamps.group, scope: 'Cluster', names: { plural: 'lamps', kind: 'Lamp' }, versions };
-    const ensure: Ensure = (resource, object) => http.client.create(resource, object).then(() => true);
-    const definition = { metadata: { name: 'lamps.example.com' }, spec };
-    await ensureDefinition(http.client, ensure, definition, { updatesSchema: false, establishes: true });
+    const definitions = { group: 'apiextensions.k8s.io', version: 'v1', resource: 'customresourcedefinitions' };
+    const created = await http.client.create(definitions, { metadata: { name: 'lamps.example.com' }, spec });
+    await http.client.update(definitions, { ...created, status: planNames(created, [], Date.now()) }, 'status');
     expect((await informer).list()).toEqual([]);
   });
 
