@@ -62,12 +62,13 @@ async function applyWithHelperKeys(
   }
 }
 
-/** Returns the word that describes the result, such as `created`. */
+/** Returns the word that describes the result, such as `created`. `annotate` records the manifest on the object. */
 export async function applyOne(
   session: ApiSession,
   location: ObjectLocation,
   manifest: Manifest,
   options: ApplyOptions,
+  annotate = withLastApplied,
 ): Promise<string> {
   const { resource, namespace, name } = location;
   const path = objectPath(resource, location);
@@ -83,7 +84,7 @@ export async function applyOne(
     await session.request('PATCH', path, { ...query, force }, manifest, 'application/apply-patch+yaml');
     return 'serverside-applied';
   }
-  const wanted = withLastApplied(manifest);
+  const wanted = annotate(manifest);
   const live = await session.client.get(resource, location).catch((error: unknown) => {
     if (!isReason(error, 'NotFound')) throw error;
   });

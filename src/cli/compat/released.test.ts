@@ -134,12 +134,20 @@ describe('with TRIMAST_CLI_COMPAT', () => {
     expect((await run('delete deploy/web')).stdout).toBe('deployment/web deleted\n');
   });
 
+  it('apply leaves an object unchanged that the release applied', async () => {
+    use('8b724f9');
+    const manifest = { kind: 'ConfigMap', apiVersion: 'v1', metadata: { name: 'old', namespace } };
+    const annotations = { 'kubectl.kubernetes.io/last-applied-configuration': JSON.stringify(manifest) };
+    await http.client.create(resources.configMaps, { ...manifest, metadata: { ...manifest.metadata, annotations } });
+    expect((await run(`apply -f ${fileOf(JSON.stringify(manifest))}`)).stdout).toBe('configmap/old unchanged\n');
+  });
+
   it("get prints the server's list with typed items and managedFields, or says on stdout that it is empty", async () => {
     use('8b724f9');
     await run(`apply -f ${fileOf(configMap('listed', '  labels: {listed: here}\ndata: {a: "on"}'))}`);
     const { metadata } = await stored('configmaps?labelSelector=listed');
     const item = await stored('configmaps/listed');
-    expect(item.metadata.managedFields).toHaveLength(1);
+    expect(item.metadata.managedFields).toMatchObject([{ manager: 'trimast' }]);
     const list = { kind: 'ConfigMapList', apiVersion: 'v1', metadata, items: [item] };
     expect((await run('get cm -l listed -o json')).stdout).toBe(`${JSON.stringify(list, undefined, 2)}\n`);
     expect((await run('get cm/listed -o json')).stdout).toBe(`${JSON.stringify(item, undefined, 2)}\n`);

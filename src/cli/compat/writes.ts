@@ -1,7 +1,8 @@
 /** `trimast apply`, `delete` and `scale` of the earlier releases. Each stops at the first object that fails. */
 import { isReason } from '../../api/status.ts';
 import { type ObjectLocation, withSession } from '../api/api-session.ts';
-import { placedIn, readManifests } from '../api/read-manifests.ts';
+import { lastAppliedAnnotation } from '../api/apply-patch.ts';
+import { type Manifest, placedIn, readManifests } from '../api/read-manifests.ts';
 import { locateObjects } from '../api/selection.ts';
 import { type ApplyOptions, applyOne } from '../commands/apply.ts';
 import { argumentsOf, type DeleteCommandOptions } from '../commands/delete.ts';
@@ -10,13 +11,20 @@ import { type ScaleOptions, scaleOne } from '../commands/scale.ts';
 /** Unknown fields only cause warnings. */
 export async function applyAsReleased(options: ApplyOptions): Promise<void> {
   const manifests = readManifests(options.filename);
+  const released = { ...options, validate: 'warn', fieldManager: 'trimast' } as const;
   await withSession(options, async (session) => {
     for (const manifest of manifests) {
       const location = await session.locate(manifest);
       const placed = placedIn(location.namespace, manifest);
-      print(location, await applyOne(session, location, placed, { ...options, validate: 'warn' }), true);
+      print(location, await applyOne(session, location, placed, released, withPlainRecord), true);
     }
   });
+}
+
+/** Records the manifest in the releases' own format, so that an object that they applied is reported as unchanged. */
+function withPlainRecord(manifest: Manifest): Manifest {
+  const annotations = { ...manifest.metadata.annotations, [lastAppliedAnnotation]: JSON.stringify(manifest) };
+  return { ...manifest, metadata: { ...manifest.metadata, annotations } };
 }
 
 /**
