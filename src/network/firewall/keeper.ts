@@ -12,6 +12,9 @@ import { type FirewallBackend, type FirewallStatus, noTraffic, type PodTraffic }
 const pollMs = 5_000;
 /** The number of polls to wait before retrying a slow backend that failed. */
 const pollsUntilRetry = 12;
+const exposure =
+  'the host firewall accepts traffic to pods, so its default deny does not protect node ports and host ports; ' +
+  'add your own drop rules, or set "hostFirewall" to "never"';
 
 export interface FirewallKeeperOptions extends Omit<PodTraffic, 'ranges'> {
   /** With `never`, the keeper only reports problems, and removes the rules that it added earlier. */
@@ -103,8 +106,10 @@ export class FirewallKeeper {
     if (last && last.key === key && (last.problem === undefined || ++last.polls < pollsUntilRetry)) return last.problem;
     let problem: string | undefined;
     try {
-      if (await backend.allow?.(traffic))
+      if (await backend.allow?.(traffic)) {
         this.#options.logger.info({ ranges: traffic.ranges }, 'host firewall updated');
+        if (traffic.ranges.length > 0) this.#options.logger.warn(exposure);
+      }
     } catch (error) {
       problem = (error as Error).message;
     }
