@@ -3,9 +3,14 @@
  * both, and both outlive the agent.
  */
 import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { isMissingTool, runTool } from '../../lib/process/run-tool.ts';
 import { devicePrefix, routeTable, wireguardPort } from './names.ts';
+import { confinedKeyDirectory, removeKeyCopy, setPrivateKey, UnreadableKeyError } from './set-private-key.ts';
 import { deviceCommands, parseDump, type WantedDevice } from './wg-commands.ts';
 
 const startTimeoutMs = 10_000;
@@ -31,14 +36,21 @@ export async function createDevice(name: string): Promise<'kernel' | 'wireguard-
 }
 
 /** Updates the device's settings and peers where they differ from `wanted`. @throws Error with the message of `wg` */
-export async function configureDevice(name: string, wanted: WantedDevice): Promise<void> {
+export async function configureDevice(
+  name: string,
+  wanted: WantedDevice,
+  keyDirectory = confinedKeyDirectory,
+): Promise<void> {
+  await removeKeyCopy(name, keyDirectory);
   const present = parseDump(await runTool('wg', ['show', name, 'dump']));
   for (const settings of deviceCommands(present, wanted))
-    await runTool('wg', ['set', name, ...settings]).catch((cause: Error) => {
-      throw settings[0] === 'listen-port'
-        ? new Error(`cannot listen on UDP port ${wireguardPort} for WireGuard: ${cause.message}`)
-        : cause;
-    });
+    if (settings[0] === 'private-key') await setPrivateKey(name, wanted.keyFile, keyDirectory);
+    else
+      await runTool('wg', ['set', name, ...settings]).catch((cause: Error) => {
+        throw settings[0] === 'listen-port'
+          ? new Error(`cannot listen on UDP port ${wireguardPort} for WireGuard: ${cause.message}`)
+          : cause;
+      });
 }
 
 /**
@@ -63,16 +75,33 @@ export async function removeDevices(namespaceFile?: string): Promise<void> {
  * Returns why this host cannot encrypt pod traffic, or undefined. Needs root, and changes nothing except loading the
  * kernel module.
  */
-export async function wireguardProblem(): Promise<string | undefined> {
+export async function wireguardProblem(keyDirectory = confinedKeyDirectory): Promise<string | undefined> {
   const works = (program: string, ...args: string[]) =>
     runTool(program, args).then(
       () => true,
       () => false,
     );
   if (!(await works('wg', '--version'))) return missingWg;
+  const unreadableKey = await keyProblem(keyDirectory);
+  if (unreadableKey !== undefined) return unreadableKey;
   if (await works('wireguard-go', '--version')) return undefined;
   const inKernel = await works('unshare', '--net', 'ip', 'link', 'add', devicePrefix, 'type', 'wireguard');
   return inKernel ? undefined : missingDevice;
+}
+
+/** Sets a throwaway key on a device that does not exist. `wg` reads the key before it looks for the device. */
+async function keyProblem(keyDirectory: string): Promise<string | undefined> {
+  const directory = await mkdtemp(join(tmpdir(), 'trimast-wg-'));
+  try {
+    const file = join(directory, 'private.key');
+    await writeFile(file, `${randomBytes(32).toString('base64')}\n`, { mode: 0o600 });
+    return await setPrivateKey(devicePrefix, file, keyDirectory).then(
+      () => undefined,
+      (error: unknown) => (error instanceof UnreadableKeyError ? error.message : undefined),
+    );
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
 }
 
 async function requireWg(): Promise<void> {
