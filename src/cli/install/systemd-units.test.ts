@@ -21,3 +21,9 @@ test('leaves a unit that the administrator wrote unchanged', () => {
   const own = earlier.replace(/^# Written.*\n/, '');
   expect(withShutdownOrder(own)).toBe(own);
 });
+
+test('adds the stop timeout to a unit without one, and keeps a timeout that the administrator set', () => {
+  expect(withShutdownOrder(earlier.replace(/^# When the host.*\nTimeoutStopSec=.*\n/m, ''))).toBe(unit);
+  const edited = unit.replace('TimeoutStopSec=360', 'TimeoutStopSec=900');
+  expect(withShutdownOrder(edited)).toBe(edited);
+});

@@ -36,6 +36,10 @@ export const storageUnits = [
   ),
 ];
 const afterStorage = `After=${storageUnits.join(' ')}`;
+const agentStopTimeout = [
+  '# When the host shuts down, the agent gives pods their grace period. Otherwise they keep running.',
+  'TimeoutStopSec=360',
+];
 const header = '# Written by "trimast init" or "trimast join".';
 
 /** Makes the launcher use the cache that root has prepared. */
@@ -108,8 +112,7 @@ function linesOf(service: ServiceName, paths: MachinePaths, { trimast, container
     case 'agent':
       return [
         `ExecStart=${trimast} agent --config ${paths.agentConfig}`,
-        '# When the host shuts down, the agent gives pods their grace period. Otherwise they keep running.',
-        'TimeoutStopSec=360',
+        ...agentStopTimeout,
         'KillMode=process',
         'OOMScoreAdjust=-900',
         'LimitNOFILE=1048576',
@@ -161,10 +164,12 @@ export function withoutStateDirectory(unit: string, paths: MachinePaths): string
     .replace('[Unit]\n', `[Unit]\nRequiresMountsFor=${paths.stateDir}\n`);
 }
 
-/** Adds the ordering after {@link storageUnits} to an agent unit that an earlier version wrote. */
+/** Adds the ordering after {@link storageUnits} and the stop timeout to an agent unit that an earlier version wrote. */
 export function withShutdownOrder(unit: string): string {
-  if (!unit.startsWith(header) || unit.includes(`\n${afterStorage}\n`)) return unit;
-  return unit.replace(/^After=/m, `${afterStorage}\nAfter=`);
+  if (!unit.startsWith(header)) return unit;
+  const ordered = unit.includes(`\n${afterStorage}\n`) ? unit : unit.replace(/^After=/m, `${afterStorage}\nAfter=`);
+  if (/^Timeout(Stop)?Sec\s*=/m.test(ordered)) return ordered;
+  return ordered.replace(/^KillMode=/m, `${agentStopTimeout.join('\n')}\nKillMode=`);
 }
 
 function section(sections: Readonly<Record<string, readonly string[]>>): string {
