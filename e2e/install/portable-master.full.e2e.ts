@@ -4,10 +4,11 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { pauseProgram } from '../../src/node-agent/images/pause-program.ts';
 import { Cluster, type Member, waitFor } from '../support/cluster.ts';
 import { must } from '../support/machines/run.ts';
 
@@ -63,6 +64,18 @@ async function eventually(what: string, probe: () => Promise<unknown>): Promise<
 
 const hasRole = (...roles: string[]) =>
   eventually(roles.join(' or '), async () => roles.includes(JSON.parse(await ask('get --raw /debug/status')).role));
+
+test.each(processors)('the pause program for $name waits, and exits with code 0 on SIGTERM', async ({ arch, qemu }) => {
+  const file = join(work, `pause-${arch}`);
+  writeFileSync(file, pauseProgram(arch)!, { mode: 0o755 });
+  const child = spawn(join(work, 'usr/bin', qemu[0]!), ['-strace', file]);
+  onTestFinished(() => void child.kill('SIGKILL'));
+  let calls = '';
+  child.stderr.on('data', (chunk) => (calls += chunk));
+  await waitFor('the program to wait', async () => calls.includes('rt_sigtimedwait'));
+  child.kill('SIGTERM');
+  expect(await once(child, 'exit')).toEqual([0, null]);
+});
 
 test.each(processors)(
   'a master on $name joins, leads and restarts from its disk',

@@ -2,7 +2,7 @@
  * Builds the Debian package: the program in /usr/lib/trimast, the command, shell completions and a needrestart setting.
  * The maintainer scripts are in `debian/`.
  */
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { writeCompletions } from './completions.ts';
@@ -37,7 +37,6 @@ export const recommends = [
   'nftables',
   'util-linux',
   'conntrack',
-  'catatonit',
   'busybox-static',
   'wireguard-tools',
   'wireguard-go',
@@ -47,7 +46,14 @@ export const recommends = [
  * This configuration file keeps needrestart from restarting all masters together after a parallel upgrade of the
  * package.
  */
-const needrestartFile = '/etc/needrestart/conf.d/trimast.conf';
+export const needrestartFile = '/etc/needrestart/conf.d/trimast.conf';
+
+/** Adds the files that the Debian package and the RPM share outside the program: for needrestart, and the manual. */
+export function installHostFiles(root: string): void {
+  cpSync(join(import.meta.dirname, 'debian/needrestart.conf'), join(root, needrestartFile));
+  mkdirSync(join(root, 'usr/share/doc/trimast'), { recursive: true });
+  symlinkSync('../../../lib/trimast/docs', join(root, 'usr/share/doc/trimast/manual'));
+}
 
 /**
  * Builds the Debian package as `file`. `program` is the output of `makeProgramFolder`.
@@ -57,11 +63,11 @@ const needrestartFile = '/etc/needrestart/conf.d/trimast.conf';
 export async function makeDebianPackage(program: string, file: string, options: PackageOptions): Promise<void> {
   const root = mkdtempSync(join(tmpdir(), 'trimast-deb-'));
   try {
-    for (const folder of ['DEBIAN', 'usr/share/doc/trimast']) mkdirSync(join(root, folder), { recursive: true });
+    mkdirSync(join(root, 'DEBIAN'));
     installProgram(program, root);
+    installHostFiles(root);
     cpSync(join(program, 'LICENSE'), join(root, 'usr/share/doc/trimast/copyright'));
     await writeCompletions(root);
-    cpSync(join(import.meta.dirname, 'debian/needrestart.conf'), join(root, needrestartFile));
     writeFileSync(join(root, 'DEBIAN/conffiles'), `${needrestartFile}\n`);
     const size = (await must('du', ['-sk', '--exclude=DEBIAN', root])).split('\t')[0];
     const control = [

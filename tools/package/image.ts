@@ -25,9 +25,8 @@ import { installProgram, type PackageOptions } from './program-folder.ts';
 import { must } from './run.ts';
 
 const suite = 'bookworm';
-const basics = 'base-files bash ca-certificates coreutils dash findutils grep gzip libc-bin mawk sed socat tar'.split(
-  ' ',
-);
+const basics =
+  'base-files bash ca-certificates catatonit coreutils dash findutils grep gzip libc-bin mawk sed socat tar'.split(' ');
 /** The paths to omit: files that mmdebstrap copies from the build host, and documentation. Copyright files are kept. */
 const dropped = 'dev etc/apt etc/fstab etc/hostname etc/resolv.conf usr/share/info usr/share/locale usr/share/man';
 const stateDirectory = '/var/lib/trimast';

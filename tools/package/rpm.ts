@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { completionPaths, writeCompletions } from './completions.ts';
+import { installHostFiles, needrestartFile } from './debian.ts';
 import { type Architecture, installProgram, type PackageOptions } from './program-folder.ts';
 import { must } from './run.ts';
 
@@ -24,7 +25,6 @@ const recommends = [
   'containernetworking-plugins',
   'nftables',
   'conntrack-tools',
-  'catatonit',
   'busybox',
   'wireguard-tools',
   'restic',
@@ -47,6 +47,7 @@ export async function makeRpm(program: string, file: string, options: PackageOpt
   const root = mkdtempSync(join(tmpdir(), 'trimast-rpm-'));
   try {
     installProgram(program, root);
+    installHostFiles(root);
     await writeCompletions(root, completions);
     mkdirSync(join(work, 'RPMS'));
     writeFileSync(join(work, 'trimast.spec'), specification(options));
@@ -91,6 +92,8 @@ machines that run pods. Only workers need the recommended packages.
 %defattr(-,root,root)
 /usr/bin/trimast
 /usr/lib/trimast
+/usr/share/doc/trimast
+%config(noreplace) ${needrestartFile}
 ${Object.values(completions)
   .map((path) => `/${path}`)
   .join('\n')}

@@ -19,6 +19,12 @@ const gateTools: readonly DebianTool[] = [
   ['ps', 'procps'],
   ['cc', 'build-essential'],
   ['restic', 'restic'],
+  ['gpg', 'gpg'],
+  ['gpg-agent', 'gpg-agent'],
+  ['gpgv', 'gpgv'],
+  ['apt-ftparchive', 'apt-utils'],
+  // The workers of released versions need it.
+  ['catatonit', 'catatonit'],
   // The root file systems of the test machines are copied from this host's packages, so the host needs systemd and
   // D-Bus.
   ['init', 'systemd-sysv'],

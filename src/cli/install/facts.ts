@@ -10,6 +10,7 @@ import { findProgram } from '../host/detect-runtime.ts';
 import { occupiedRanges } from '../host/namespaces.ts';
 import { type OwnAddress, ownAddresses } from './addresses.ts';
 import type { MachinePaths } from './machine-paths.ts';
+import { usesDnf } from './preflight-rules.ts';
 
 export interface MachineFacts {
   readonly platform: string;
@@ -25,12 +26,11 @@ export interface MachineFacts {
   readonly stateDir: string;
   /** Maps each missing program to the Debian package that provides it. */
   readonly missing: Readonly<Record<string, string>>;
+  /** Whether the host installs packages with dnf, as RHEL and Fedora do. */
+  readonly hasDnf?: boolean;
 }
 
-/**
- * The programs that a worker needs on PATH, with their Debian packages. The CNI plugins and busybox are checked
- * separately.
- */
+/** The programs that a worker needs on PATH, with their Debian packages. The CNI plugins are checked separately. */
 const workerPrograms = {
   containerd: 'containerd',
   runc: 'runc',
@@ -39,7 +39,6 @@ const workerPrograms = {
   nsenter: 'util-linux',
   mount: 'mount',
   conntrack: 'conntrack',
-  catatonit: 'catatonit',
 } as const;
 
 export const cniBinDir = (): string => stockCniDirectory();
@@ -58,6 +57,7 @@ export async function readFacts(paths: MachinePaths): Promise<MachineFacts> {
     freeBytes: freeBytes(paths.stateDir),
     stateDir: paths.stateDir,
     missing: missingPrograms(),
+    hasDnf: usesDnf(findProgram),
   };
 }
 
@@ -65,9 +65,6 @@ function missingPrograms(): Record<string, string> {
   const missing: Record<string, string> = {};
   for (const [program, debian] of Object.entries(workerPrograms)) if (!findProgram(program)) missing[program] = debian;
   if (!existsSync(`${cniBinDir()}/ptp`)) missing['the CNI plugins'] = 'containernetworking-plugins';
-  // On Debian, requires busybox-static: a dynamically linked busybox would not run alone in an image.
-  if (existsSync('/var/lib/dpkg/info') && !existsSync('/var/lib/dpkg/info/busybox-static.list'))
-    missing['a static busybox'] = 'busybox-static';
   return missing;
 }
 

@@ -82,6 +82,11 @@ describe('setup problems are reported in one line', () => {
       machine({ missing: { runc: 'runc', nft: 'nftables' } }, worker),
       /apt-get install .*runc nftables/,
     ],
+    [
+      'a missing tool on RHEL',
+      machine({ hasDnf: true, missing: { runc: 'runc', conntrack: 'conntrack', ip: 'iproute2' } }, worker),
+      /dnf install runc conntrack-tools iproute$/,
+    ],
     ['ports in use', portsProblem('10.0.0.11', [2379, 6443]), /ports 2379, 6443 of 10\.0\.0\.11 are in use.*ss -ltnp/],
     ['an invalid range', net({ podCidr: '10.128.0.0' }), /--pod-cidr.*not a CIDR range such as/],
     ['ranges that overlap', net({ serviceCidr: '10.128.4.0/24' }), /--service-cidr.*overlaps/],

@@ -57,9 +57,26 @@ export function machineProblem(facts: MachineFacts, roles: Roles, name: string, 
   return roles.worker ? toolsProblem(facts) : undefined;
 }
 
-function toolsProblem({ missing }: Pick<MachineFacts, 'missing'>): string | undefined {
+/** The RPMs whose names differ from those of the Debian packages. */
+const rpmNames: Readonly<Record<string, string>> = {
+  conntrack: 'conntrack-tools',
+  iproute2: 'iproute',
+  mount: 'util-linux',
+};
+
+export function usesDnf(isInstalled: (program: string) => unknown): boolean {
+  return Boolean(isInstalled('dnf')) && !isInstalled('apt-get');
+}
+
+function dnfCommand(debianPackages: readonly string[]): string {
+  return `dnf install ${[...new Set(debianPackages.map((name) => rpmNames[name] ?? name))].join(' ')}`;
+}
+
+function toolsProblem({ missing, hasDnf }: Pick<MachineFacts, 'missing' | 'hasDnf'>): string | undefined {
   const programs = Object.keys(missing);
   if (programs.length === 0) return undefined;
+  if (hasDnf)
+    return `a worker needs ${programs.join(', ')}. With a repository that has containerd enabled, run: ${dnfCommand(Object.values(missing))}`;
   const packages = [...new Set(Object.values(missing))].join(' ');
   return `a worker needs ${programs.join(', ')}. On Debian or Ubuntu, run: apt-get install --no-install-recommends ${packages}`;
 }
@@ -73,7 +90,8 @@ export function volumeToolsWarning(isInstalled: (program: string) => boolean): s
   const missing = Object.entries(packages).filter(([program]) => !isInstalled(program));
   if (missing.length === 0) return undefined;
   const [programs, names] = [missing.map(([program]) => program), missing.map(([, name]) => name)];
-  return `volumes of the default class need ${programs.join(' and ')}: apt-get install ${names.join(' ')}`;
+  const command = usesDnf(isInstalled) ? dnfCommand(names) : `apt-get install ${names.join(' ')}`;
+  return `volumes of the default class need ${programs.join(' and ')}: ${command}`;
 }
 
 const inGib = (bytes: number) => (bytes / gib).toFixed(1);

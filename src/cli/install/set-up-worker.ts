@@ -73,11 +73,17 @@ function prepareCni(paths: MachinePaths, { settings }: JoinedWorker): string {
   return renderMachineContainerd(paths, standardCni.binDir, standardCni.confDir, settings.seLinux);
 }
 
-/** Builds the pause image and a small busybox image for experiments, so that neither needs a registry. */
+/** Builds the pause image and, if the host has the program, a busybox image for experiments without a registry. */
 async function buildImages(paths: MachinePaths): Promise<string[]> {
-  const { buildBaseImages } = await import('../../node-agent/images/index.ts');
-  const { pause, busybox } = await buildBaseImages(join(paths.stateDir, 'images'));
-  return [pause, busybox];
+  const images = await import('../../node-agent/images/index.ts');
+  const directory = join(paths.stateDir, 'images');
+  const pause = await images.buildPauseImage(directory);
+  const busybox = images.findStaticBusybox();
+  if (busybox !== undefined) return [pause, await images.buildBusyboxImage(directory, busybox)];
+  process.stderr.write(
+    `trimast: this host has no statically linked busybox, so its node gets no ${images.BUSYBOX_IMAGE}. Only examples use that image\n`,
+  );
+  return [pause];
 }
 
 /**

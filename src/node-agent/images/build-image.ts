@@ -8,6 +8,8 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { makeDirectory, replaceFile } from '../../lib/fs/durable-file.ts';
+import { findStaticBusybox } from './find-busybox.ts';
+import { pauseProgram } from './pause-program.ts';
 import { type TarEntry, writeTar } from './tar-writer.ts';
 
 /** The image of every pod's sandbox; containerd's `sandbox_image`. */
@@ -75,9 +77,9 @@ export function buildImage(image: ImageConfig): Buffer {
 }
 
 /**
- * Builds the two images that a cluster needs without a registry, from Debian's `catatonit` and `busybox-static`.
- * Returns the archives' paths (`DIR/pause.tar`, `DIR/busybox.tar`). Existing files are rebuilt, which takes
- * milliseconds.
+ * Builds the two images that a cluster needs without a registry. `programs` replaces the built-in pause program and the
+ * host's busybox. Returns the archives' paths (`DIR/pause.tar`, `DIR/busybox.tar`). Existing files are rebuilt, which
+ * takes milliseconds.
  *
  * @throws Error that says which program is missing.
  */
@@ -86,25 +88,33 @@ export async function buildBaseImages(
   programs: { readonly catatonit?: string; readonly busybox?: string } = {},
 ): Promise<{ pause: string; busybox: string }> {
   const pause = await buildPauseImage(outDir, programs.catatonit);
-  const busyboxPath = programs.busybox ?? '/bin/busybox';
-  const busybox = await readProgram(busyboxPath, 'busybox-static');
-  const { stdout } = await promisify(execFile)(busyboxPath, ['--list'], { timeout: 10_000 });
+  return { pause, busybox: await buildBusyboxImage(outDir, programs.busybox ?? findStaticBusybox() ?? '/bin/busybox') };
+}
+
+/** Writes `busybox.tar` into `outDir`, and returns its path. */
+export async function buildBusyboxImage(outDir: string, program: string): Promise<string> {
+  const busybox = await readProgram(program, 'busybox-static');
+  const { stdout } = await promisify(execFile)(program, ['--list'], { timeout: 10_000 });
   const applets = stdout.split('\n').filter((name) => name !== '' && name !== 'busybox');
-  const busyboxArchive = await writeArchive(join(outDir, 'busybox.tar'), {
+  await makeDirectory(outDir, 0o777);
+  return writeArchive(join(outDir, 'busybox.tar'), {
     reference: BUSYBOX_IMAGE,
     files: busyboxRoot(busybox, applets),
     command: ['sh'],
   });
-  return { pause, busybox: busyboxArchive };
 }
 
-/** Writes `pause.tar` into `outDir`, and returns its path. */
-export async function buildPauseImage(outDir: string, program = '/usr/bin/catatonit'): Promise<string> {
-  const catatonit = await readProgram(program, 'catatonit');
+/**
+ * Writes `pause.tar` into `outDir`, and returns its path. `catatonit` replaces the built-in pause program. The host's
+ * catatonit is used on an architecture that has no built-in one.
+ */
+export async function buildPauseImage(outDir: string, catatonit?: string): Promise<string> {
+  const builtIn = catatonit === undefined ? pauseProgram() : undefined;
+  const program = builtIn ?? (await readProgram(catatonit ?? '/usr/bin/catatonit', 'catatonit'));
   await makeDirectory(outDir, 0o777);
   return writeArchive(join(outDir, 'pause.tar'), {
     reference: PAUSE_IMAGE,
-    files: [{ kind: 'file', name: 'pause', data: catatonit, mode: 0o755 }],
+    files: [{ kind: 'file', name: 'pause', data: program, mode: 0o755 }],
     entrypoint: ['/pause', '-P'],
     user: '65535:65535',
   });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { buildPauseImage } from './build-image.ts';
 import { importImage } from './import-image.ts';
 
-/** Builds the sandbox image and imports it. @throws Error when catatonit is missing or the import fails */
+/** Builds the sandbox image and imports it. @throws Error when the import fails */
 export async function restoreSandboxImage(socket: string): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), 'trimast-pause-'));
   try {
