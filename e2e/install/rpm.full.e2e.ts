@@ -42,6 +42,8 @@ test('an upgrade leaves the master running, and removal stops it and keeps its d
   expect(await install('1.0')).toContain('running components were not restarted');
   expect(await master()).toBe(running);
   expect(await machine.must('trimast', 'version')).toMatch(/^trimast 1\.0\s/);
+  expect(await machine.must('rpm', '-qc', 'trimast')).toContain('/etc/needrestart/conf.d/trimast.conf');
+  expect(await machine.must('ls', '/usr/share/doc/trimast/manual/')).toContain('README.md');
   expect(await machine.must('trimast', 'get', 'namespaces')).toContain('kube-system');
 
   await machine.must('rpm', '--erase', 'trimast');

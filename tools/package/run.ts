@@ -8,6 +8,6 @@ const execute = promisify(execFile);
  *
  * @throws Error with the program's error output if it fails
  */
-export async function must(program: string, args: readonly string[]): Promise<string> {
-  return (await execute(program, args, { maxBuffer: 1 << 26 })).stdout;
+export async function must(program: string, args: readonly string[], cwd?: string): Promise<string> {
+  return (await execute(program, args, { maxBuffer: 1 << 26, cwd })).stdout;
 }
