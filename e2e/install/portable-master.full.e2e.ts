@@ -4,11 +4,10 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { pauseProgram } from '../../src/node-agent/images/pause-program.ts';
 import { Cluster, type Member, waitFor } from '../support/cluster.ts';
 import { must } from '../support/machines/run.ts';
 
@@ -67,7 +66,10 @@ const hasRole = (...roles: string[]) =>
 
 test.each(processors)('the pause program for $name waits, and exits with code 0 on SIGTERM', async ({ arch, qemu }) => {
   const file = join(work, `pause-${arch}`);
-  writeFileSync(file, pauseProgram(arch)!, { mode: 0o755 });
+  const write = `const [, source, file, arch] = process.argv;
+    import(source).then(({ pauseProgram }) => fs.writeFileSync(file, pauseProgram(arch), { mode: 0o755 }))`;
+  const source = resolve(import.meta.dirname, '../../src/node-agent/images/pause-program.ts');
+  await must(process.execPath, ['-e', write, source, file, arch]);
   const child = spawn(join(work, 'usr/bin', qemu[0]!), ['-strace', file]);
   onTestFinished(() => void child.kill('SIGKILL'));
   let calls = '';
