@@ -1,6 +1,6 @@
 /**
- * Runs docs/install/apt-repository.md: the release command writes a signed repository, and a Debian machine installs and
- * upgrades from it over HTTP. The machine has neither catatonit nor busybox on its PATH. The tests build on each other.
+ * Runs docs/install/apt-repository.md: the release command writes a signed repository, and a Debian machine installs
+ * and upgrades from it over HTTP. The machine has neither catatonit nor busybox. The tests build on each other.
  */
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 /**
- * Gives a device its private key. `wg` takes a key only as a file, and Ubuntu's AppArmor profile lets it open files only
- * below /etc/wireguard. A `wg` that is refused the key gets a copy there for the length of one call.
+ * Gives a device its private key. `wg` takes a key only as a file, and Ubuntu's AppArmor profile lets it open files
+ * only below /etc/wireguard. A `wg` that is refused the key gets a copy there for the length of one call.
  */
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
