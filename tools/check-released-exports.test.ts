@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { missingExports } from './check-released-exports.ts';
+import { missingExports, missingPaths } from './check-released-exports.ts';
 
 const modules = (files: Record<string, string>) => new Map(Object.entries(files));
 const released = modules({ 'src/a.ts': 'export class Old {}\nexport async function* walk() {}\nexport type T = 1;' });
@@ -17,5 +17,15 @@ test('wildcard and aliased re-exports count, but a type-only export does not rep
   expect(missingExports(released, modules({ ...moved, 'src/a.ts': forward('New as Old') }))).toEqual([]);
   expect(missingExports(released, modules({ ...moved, 'src/a.ts': forward('type New as Old') }))).toEqual([
     'src/a.ts#Old',
+  ]);
+});
+
+test('a removed module is reported even if it had only types, and so is a removed entry point', () => {
+  const manifest = (...names: string[]) => JSON.stringify({ exports: Object.fromEntries(names.map((n) => [n, n])) });
+  const before = { 'src/types.ts': 'export type T = 1;', 'package.json': manifest('./client', './*') };
+  expect(missingPaths(modules(before), modules(before))).toEqual([]);
+  expect(missingPaths(modules(before), modules({ 'package.json': manifest('./client') }))).toEqual([
+    'src/types.ts',
+    'trimast/*',
   ]);
 });

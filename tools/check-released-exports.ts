@@ -1,18 +1,20 @@
 /**
- * Checks that every function, class and constant that a release exported below `src/`, outside tests and test helpers,
- * is still exported from the same path. A module that moves leaves a forwarding module behind.
- * `tools/withdrawn-exports.json` lists the exceptions.
+ * Checks that every module that a release had below `src/`, outside tests and test helpers, is still there, and still
+ * exports each of its functions, classes and constants. A module that moves leaves a forwarding module behind.
+ * `check-released-signatures.ts` compares their types.
+ *
+ * Usage: node tools/check-released-exports.ts COMMIT
  */
 import { execFileSync } from 'node:child_process';
 import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 
-/** Source text by path. */
+/** Source text by path. It includes `package.json`. */
 export type Modules = ReadonlyMap<string, string>;
 
 const root = resolve(import.meta.dirname, '..');
-const declaration = /^export (?:async )?(?:function\*?|(?:abstract )?class|const|let) (\w+)/gm;
+const declaration = /^export (?:declare )?(?:async )?(?:function\*?|(?:abstract )?class|const|let|\* as) (\w+)/gm;
 const list = /^export (?:const )?\{([^}]*)\}/gm;
 const wildcard = /^export \* from '(\.[^']+)'/gm;
 
@@ -26,12 +28,17 @@ export function exportsOf(path: string, modules: Modules): string[] {
     .filter((name) => name !== '' && !name.startsWith('type '))
     .map((name) => name.split(' ').at(-1)!);
   const forwarded = captured(wildcard).flatMap((target) => exportsOf(join(dirname(path), target), modules));
-  return [...captured(declaration), ...listed, ...forwarded];
+  return [...new Set([...captured(declaration), ...listed, ...forwarded])];
+}
+
+/** Returns the modules that a program may import: neither test helpers nor ambient declarations. */
+export function publicPaths(modules: Modules): string[] {
+  return [...modules.keys()].filter((path) => !/^package\.json$|\/testing\/|\.d\.ts$/.test(path));
 }
 
 /** Returns `path#name` for each export that is gone. */
 export function missingExports(released: Modules, current: Modules): string[] {
-  return [...released.keys()].flatMap((path) => {
+  return publicPaths(released).flatMap((path) => {
     const kept = new Set(exportsOf(path, current));
     return exportsOf(path, released)
       .filter((name) => !kept.has(name))
@@ -39,16 +46,32 @@ export function missingExports(released: Modules, current: Modules): string[] {
   });
 }
 
-function readModules(directory: string): Modules {
-  const paths = globSync('src/**/*.ts', { cwd: directory }).filter((path) => !/\.test\.ts$|\/testing\//.test(path));
-  return new Map(paths.map((path) => [path, readFileSync(join(directory, path), 'utf8')]));
+/** Returns the modules that are gone, also those that had only types, and the entry points that package.json lost. */
+export function missingPaths(released: Modules, current: Modules): string[] {
+  // Without `exports`, every file of a package can be imported.
+  const entryPoints = (modules: Modules) =>
+    Object.keys(JSON.parse(modules.get('package.json') ?? '{}').exports ?? { './*': './*' });
+  const kept = entryPoints(current);
+  return [
+    ...publicPaths(released).filter((path) => !current.has(path)),
+    ...entryPoints(released)
+      .filter((name) => !kept.includes(name))
+      .map((name) => join('trimast', name)),
+  ];
 }
 
-function readRelease(commit: string): Modules {
+export function readModules(directory: string): Modules {
+  const paths = globSync(['package.json', 'src/**/*.{ts,mts,mjs}'], { cwd: directory });
+  const sources = paths.filter((path) => !path.endsWith('.test.ts'));
+  return new Map(sources.map((path) => [path, readFileSync(join(directory, path), 'utf8')]));
+}
+
+export function readRelease(commit: string): Modules {
   const directory = mkdtempSync(join(tmpdir(), 'trimast-release-'));
   try {
     const archive = join(directory, 'src.tar');
-    execFileSync('git', ['archive', '-o', archive, commit, 'src/*.ts'], { cwd: root });
+    const paths = ['package.json', 'src', ':!*.test.ts', ':!src/*.json', ':!*/testdata/*'];
+    execFileSync('git', ['archive', '-o', archive, commit, ...paths], { cwd: root });
     execFileSync('tar', ['-xf', archive, '-C', directory]);
     return readModules(directory);
   } finally {
@@ -57,12 +80,16 @@ function readRelease(commit: string): Modules {
 }
 
 if (import.meta.main) {
-  const withdrawn: Record<string, string> = JSON.parse(
-    readFileSync(join(import.meta.dirname, 'withdrawn-exports.json'), 'utf8'),
-  );
   const commit = process.argv[2]!;
-  const missing = missingExports(readRelease(commit), readModules(root)).filter((name) => !(name in withdrawn));
-  for (const name of missing)
-    console.error(`${name} was exported by release ${commit}, but is now missing: export it again from that path`);
-  process.exitCode = missing.length === 0 ? 0 : 1;
+  const [released, current] = [readRelease(commit), readModules(root)];
+  const problems = [
+    ...missingPaths(released, current).map(
+      (path) => `${path} was an import path of release ${commit}, but is now missing: leave a forwarding module there`,
+    ),
+    ...missingExports(released, current).map(
+      (name) => `${name} was exported by release ${commit}, but is now missing: export it again from that path`,
+    ),
+  ];
+  for (const problem of problems) console.error(problem);
+  process.exitCode = problems.length === 0 ? 0 : 1;
 }

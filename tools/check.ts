@@ -20,10 +20,8 @@ const checks: [name: string, command: string, args: string[]][] = [
   ['comment width', process.execPath, [join(root, 'tools/check-comments.ts')]],
 ];
 
-/** The protobuf contracts of these commits must keep working. */
+/** The protobuf contracts and the exports of these commits must keep working. */
 const releases = ['faf274d', '8b724f9', '21eb6bf'];
-/** Exports are checked only for the later releases, because some exports of the first release no longer exist. */
-const releasesWithExports = releases.slice(1);
 const cache = join(root, 'node_modules/.cache');
 mkdirSync(cache, { recursive: true });
 for (const release of releases) {
@@ -35,7 +33,6 @@ for (const release of releases) {
     continue;
   }
   checks.push([name, bin('buf'), ['breaking', '--against', archive]]);
-  if (!releasesWithExports.includes(release)) continue;
   checks.push([`exports of release ${release}`, process.execPath, ['tools/check-released-exports.ts', release]]);
 }
 

@@ -158,7 +158,7 @@ export function startProvider(
  */
 function startBareMetal(
   context: LeaderContext,
-  options: CloudOptions,
+  options: Omit<CloudOptions, 'podCidr'>,
   takes: (service: Service) => boolean,
 ): () => void {
   const { informers, clock, logger, cutOff = () => new Set<string>() } = options;
@@ -214,4 +214,12 @@ function start(controller: Runnable, { signal }: LeaderContext, logger: Logger):
   controller.run().catch((error: unknown) => {
     if (!signal.aborted) logger.error({ err: error }, 'a cloud controller stopped unexpectedly: this is a bug');
   });
+}
+
+/** @deprecated Use {@link startClouds}. */
+export function startBareMetalCloud(
+  context: LeaderContext,
+  options: Pick<CloudOptions, 'informers' | 'clock' | 'logger'> & { readonly pools: readonly string[] },
+): void {
+  startBareMetal(context, options, (service) => !isMarked(service));
 }

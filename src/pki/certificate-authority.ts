@@ -226,3 +226,9 @@ export function pemOf(certificate: x509.X509Certificate): string {
 async function exportKey(key: CryptoKey): Promise<string> {
   return `${x509.PemConverter.encode(await webcrypto.subtle.exportKey('pkcs8', key), 'PRIVATE KEY').trim()}\n`;
 }
+
+/** @deprecated Use src/pki/life.ts. */
+export { certificateDays } from './life.ts';
+
+/** @deprecated The algorithm of generated keys. A CA's own is `CertificateAuthority.signingAlgorithm`. */
+export const signingAlgorithm = algorithm;

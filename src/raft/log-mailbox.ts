@@ -16,7 +16,7 @@ const maxBlockMs = 1;
 const maxBlockBytes = 2 << 10;
 
 /** Positions of the control words. Job numbers are stored modulo 2^32. A length of 0 in `bytes` stops the writer. */
-const control = { asked: 0, answered: 1, bytes: 2, settled: 3, opened: 4 } as const;
+export const control = { asked: 0, answered: 1, bytes: 2, settled: 3, opened: 4 } as const;
 
 export interface MailboxMemory {
   readonly shared: SharedArrayBuffer;

@@ -14,16 +14,17 @@ import { LogJournal, removeJournal } from './log-journal.ts';
 import { allocateMailbox, type MailboxMemory, MailboxSender, shareJob } from './log-mailbox.ts';
 import { finishRenewal, nextFolder, removeRemains, takeNext } from './log-renewal.ts';
 
-/** RocksDB's record of the epoch; see log-journal.ts. */
-function epochRecord(epoch: number): Change {
+/** The key of RocksDB's record of the epoch; see log-journal.ts. */
+export const epochKey: Buffer = Buffer.from('j');
+
+export function encodeEpoch(epoch: number): Buffer {
   const bytes = Buffer.alloc(10);
   bytes.writeUIntLE(epoch, 0, 6);
   bytes.writeUInt32LE(crc32(bytes.subarray(0, 6)), 6);
-  return { key: Buffer.from('j'), value: bytes };
+  return bytes;
 }
 
-/** Returns the batch that writes an epoch's jobs to RocksDB and starts the next epoch. */
-export function checkpointChanges(jobs: readonly Buffer[], epoch: number): Change[] {
+function changesOf(jobs: readonly Buffer[]): Change[] {
   const changes: Change[] = [];
   for (const job of jobs) {
     for (const { code, key, value } of decodeJob(job)) {
@@ -31,17 +32,29 @@ export function checkpointChanges(jobs: readonly Buffer[], epoch: number): Chang
       else if (code === jobCodes.delete) changes.push({ key });
     }
   }
-  changes.push(epochRecord(epoch + 1));
+  return changes;
+}
+
+/** Returns the batch that writes an epoch's jobs to RocksDB and starts the next epoch. */
+export function checkpointChanges(jobs: readonly Buffer[], epoch: number): Change[] {
+  const changes = changesOf(jobs);
+  changes.push({ key: epochKey, value: encodeEpoch(epoch + 1) });
   return changes;
 }
 
 /** Returns the journaled changes that RocksDB lacks, and the epoch for the next writer once they are written. */
-export function recoverJournal(path: string, epoch: number): { epoch: number; changes: Change[] } {
+export function recoverJournal(path: string, epoch: number): { epoch: number; changes: Change[] };
+/** @deprecated Adds the changes to `batch`, and returns the number of jobs. */
+export function recoverJournal(path: string, epoch: number, batch: Batch): { epoch: number; jobs: number };
+export function recoverJournal(path: string, epoch: number, batch?: Batch) {
   const journal = new LogJournal(path, epoch);
   const jobs = journal.read();
   journal.close();
-  if (jobs.length === 0) return { epoch, changes: [] };
-  return { epoch: epoch + 1, changes: checkpointChanges(jobs, epoch) };
+  const recovered =
+    jobs.length === 0 ? { epoch, changes: [] } : { epoch: epoch + 1, changes: checkpointChanges(jobs, epoch) };
+  if (!batch) return recovered;
+  addChanges(batch, recovered.changes);
+  return { epoch: recovered.epoch, jobs: jobs.length };
 }
 
 export { finishRenewal, removeJournal, removeRemains, takeNext };
@@ -184,5 +197,26 @@ export class LogWriter {
     await this.#ended;
     this.#port.close();
     return !this.#failed;
+  }
+}
+
+/** @deprecated Use src/raft/log-mailbox.ts. */
+export { control } from './log-mailbox.ts';
+
+/** A write batch of the binding `@nxtedition/rocksdb`. Only deprecated functions take one. */
+interface Batch {
+  _put(key: Buffer, value: Buffer): void;
+  _del(key: Buffer): void;
+}
+
+/** @deprecated Use {@link checkpointChanges}. */
+export function addJob(batch: Batch, job: Buffer): void {
+  addChanges(batch, changesOf([job]));
+}
+
+function addChanges(batch: Batch, changes: readonly Change[]): void {
+  for (const { key, value } of changes) {
+    if (value === undefined) batch._del(key);
+    else batch._put(key, value);
   }
 }

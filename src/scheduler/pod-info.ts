@@ -6,6 +6,7 @@ import { toResources } from '../api/meta/pod-resources.ts';
 import { sameLabels } from '../api/meta/same-labels.ts';
 import { evictOldest } from '../lib/cache/evict-oldest.ts';
 import { toAmounts } from './cluster/amounts.ts';
+import { type FlatPod, withFlatFields } from './flat-pod.ts';
 import { claimsOf, readShape, relabelled, requiredFeaturesOf, volumeImagesOf } from './pod-shape.ts';
 import { resizedRequests } from './resized-requests.ts';
 import type { NodeFacts, PodInfo, PodShape } from './types.ts';
@@ -122,8 +123,9 @@ function shapeId(pod: Pod): string {
   return JSON.stringify(metadata?.labels ?? {}) + afterLabels + rest;
 }
 
-export function toPodInfo(pod: Pod): PodInfo {
-  return new PodReader().read(pod);
+/** Converts a single pod. Use a {@link PodReader} for many. */
+export function toPodInfo(pod: Pod): PodInfo & FlatPod {
+  return withFlatFields(new PodReader().read(pod), pod);
 }
 
 /** Whether the pod has terminated, and therefore uses no resources. */

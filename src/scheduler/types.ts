@@ -159,3 +159,6 @@ export interface NodeInfo extends NodeFacts {
   /** The pods that use host ports. */
   readonly podsWithPorts: ReadonlySet<PodInfo>;
 }
+
+/** @deprecated Use src/scheduler/framework/plugin.ts. */
+export const maxScore = 100;

@@ -161,7 +161,7 @@ function textOf(value: unknown): string {
 }
 
 /** Returns one message per unknown field and per duplicate JSON key, such as `unknown field "spec.foo"`. */
-function strictProblems(parsed: ParsedBody, decoded: Decoded): string[] {
+export function strictProblems(parsed: ParsedBody, decoded: Decoded): string[] {
   return [
     ...decoded.unknownFields.map((path) => `unknown field ${JSON.stringify(path)}`),
     ...parsed.duplicates.map((path) => `duplicate field ${JSON.stringify(path)}`),

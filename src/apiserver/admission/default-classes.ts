@@ -43,3 +43,6 @@ export function defaultIngressClass(store: Pick<Store, 'range'>): AdmissionPlugi
     },
   };
 }
+
+/** @deprecated Use src/api/meta/default-class.ts. */
+export { defaultOf } from '../../api/meta/default-class.ts';

@@ -2,11 +2,13 @@
  * Approves the client certificate requests of nodes, signs or fails approved requests for the built-in signers, and
  * deletes old requests.
  */
+
 import { X509Certificate } from 'node:crypto';
 import type { CertificateSigningRequest } from '../../api/generated/types/certificates-v1.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { gone } from '../runtime/gone.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { timestamp } from '../shared/time.ts';
 import { isOver, planRequest } from './plan.ts';
 import type { RequestedCertificate } from './signers.ts';
@@ -87,5 +89,12 @@ function expiryOf({ status }: CertificateSigningRequest): number | undefined {
     return Date.parse(new X509Certificate(Buffer.from(status.certificate, 'base64')).validTo);
   } catch {
     return undefined;
+  }
+}
+
+/** @deprecated Use {@link certificatesController}. */
+export class CertificatesController extends ReleasedController {
+  constructor(context: ReleasedContext, signer: CertificateSigner | undefined) {
+    super(context, (its) => certificatesController(its, signer));
   }
 }

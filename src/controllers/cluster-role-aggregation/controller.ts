@@ -2,10 +2,12 @@
  * Keeps the rules of aggregated ClusterRoles (such as `admin`, `edit` and `view`) equal to the rules of the roles that
  * they select.
  */
+
 import type { ClusterRole } from '../../api/generated/types/rbac-v1.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { gone } from '../runtime/gone.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { planAggregation } from './plan.ts';
 
 const clusterRoles = { group: 'rbac.authorization.k8s.io', version: 'v1', resource: 'clusterroles' } as const;
@@ -26,4 +28,11 @@ export function clusterRoleAggregationController(context: ControllerContext): Ru
     },
     { concerns: isAggregated },
   );
+}
+
+/** @deprecated Use {@link clusterRoleAggregationController}. */
+export class ClusterRoleAggregationController extends ReleasedController {
+  constructor(context: ReleasedContext) {
+    super(context, clusterRoleAggregationController);
+  }
 }

@@ -12,6 +12,7 @@ import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { confirm } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
 import { PendingWrites } from '../runtime/pending-writes.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { customResourceDefinitions, resourceOfDefinition } from '../shared/custom-resources.ts';
 import type { DeletableResource } from '../shared/deletable-resource.ts';
 import { isDeleting } from '../shared/owners.ts';
@@ -110,4 +111,11 @@ export function customResourceDefinitionController(context: ControllerContext): 
 function withStorageVersionServed({ spec, ...rest }: Definition): Definition {
   const versions = spec.versions.map((version) => (version.storage ? { ...version, served: true } : version));
   return { ...rest, spec: { ...spec, versions } };
+}
+
+/** @deprecated Use {@link customResourceDefinitionController}. */
+export class CustomResourceDefinitionController extends ReleasedController {
+  constructor(context: ReleasedContext) {
+    super(context, customResourceDefinitionController);
+  }
 }

@@ -1,4 +1,5 @@
 /** Rolls out a Deployment's pod template by creating and scaling ReplicaSets. */
+
 import type { Deployment, ReplicaSet } from '../../api/generated/types/apps-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
@@ -6,6 +7,7 @@ import { resources } from '../../api/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { gone } from '../runtime/gone.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { isNamespaceTerminating } from '../shared/errors.ts';
 import { selects } from '../shared/label-selector.ts';
 import { claim, controllerOf, ownerIndexers } from '../shared/owners.ts';
@@ -107,3 +109,10 @@ export function deploymentController(context: ControllerContext): Runnable {
 }
 
 const isLive = (pod: Pod) => !isFinished(pod);
+
+/** @deprecated Use {@link deploymentController}. */
+export class DeploymentController extends ReleasedController {
+  constructor(context: ReleasedContext) {
+    super(context, deploymentController);
+  }
+}

@@ -16,3 +16,6 @@ export function byAge(sets: readonly ReplicaSet[]): ReplicaSet[] {
   const age = (set: ReplicaSet) => Date.parse(set.metadata?.creationTimestamp ?? '') || 0;
   return [...sets].sort((a, b) => age(a) - age(b) || (a.metadata!.name! < b.metadata!.name! ? -1 : 1));
 }
+
+/** @deprecated Use src/controllers/workloads/template-hash.ts. */
+export { hashLabel, isSameTemplate, templateHash } from '../workloads/template-hash.ts';

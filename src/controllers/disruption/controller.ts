@@ -2,6 +2,7 @@
  * Computes how many disruptions each PodDisruptionBudget allows. The eviction subresource (src/apiserver/subresources)
  * decrements that number.
  */
+
 import type { Deployment, ReplicaSet, StatefulSet } from '../../api/generated/types/apps-v1.ts';
 import type { Pod, ReplicationController } from '../../api/generated/types/core-v1.ts';
 import type { PodDisruptionBudget } from '../../api/generated/types/policy-v1.ts';
@@ -9,6 +10,7 @@ import { selectorMatches } from '../../api/meta/label-selector.ts';
 import { type GroupVersionResource, resources } from '../../api/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Reconcile, type Runnable } from '../runtime/control-loop.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import type { CustomResources } from '../shared/custom-resources.ts';
 import { indexByLabels } from '../shared/label-index.ts';
 import { controllerOf } from '../shared/owners.ts';
@@ -91,4 +93,11 @@ export function disruptionController(context: ControllerContext, custom?: Custom
 
 function isSelected({ spec }: PodDisruptionBudget, { metadata }: Pod): boolean {
   return spec?.selector !== undefined && selectorMatches(spec.selector, metadata?.labels);
+}
+
+/** @deprecated Use {@link disruptionController}. */
+export class DisruptionController extends ReleasedController {
+  constructor(context: ReleasedContext) {
+    super(context, disruptionController);
+  }
 }

@@ -12,6 +12,7 @@ import { keyOf } from '../../client/object-cache.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { type Change, ControlLoop, type Runnable, type Woken } from '../runtime/control-loop.ts';
 import { gone } from '../runtime/gone.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { isNamespaceTerminating } from '../shared/errors.ts';
 import { indexByLabels, labelKeys } from '../shared/label-index.ts';
 import { controllerReference, isDeleting } from '../shared/owners.ts';
@@ -129,4 +130,11 @@ function ownerOf(service: Service, triggerTime: string | undefined): SliceOwner 
     reference: controllerReference(service, 'v1', 'Service'),
     emptyFamily: service.spec?.ipFamilies?.[0] === 'IPv6' ? 'IPv6' : 'IPv4',
   };
+}
+
+/** @deprecated Use {@link endpointsController}. */
+export class EndpointsController extends ReleasedController {
+  constructor(context: ReleasedContext) {
+    super(context, endpointsController);
+  }
 }

@@ -1,10 +1,12 @@
 /** Maintains the EndpointSlices that mirror the Endpoints of Services without a selector. */
+
 import type { Endpoints, Service } from '../../api/generated/types/core-v1.ts';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { resources } from '../../api/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { isNamespaceTerminating } from '../shared/errors.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { isMirrored, mirrorGroups, mirrorManager, mirrorOwner } from './mirror.ts';
@@ -34,4 +36,11 @@ export function endpointSliceMirroringController(context: ControllerContext): Ru
     }
     return undefined;
   });
+}
+
+/** @deprecated Use {@link endpointSliceMirroringController}. */
+export class EndpointSliceMirroringController extends ReleasedController {
+  constructor(context: ReleasedContext) {
+    super(context, endpointSliceMirroringController);
+  }
 }

@@ -54,3 +54,6 @@ export class SliceWriter {
     this.#pending.deleted(key, keyOf(slice), uid!);
   }
 }
+
+/** @deprecated Use `resources.endpointSlices`. */
+export const slicesResource = resources.endpointSlices;

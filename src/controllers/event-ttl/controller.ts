@@ -3,6 +3,7 @@
  * value, so the controller sweeps periodically instead of watching. Between sweeps it keeps a digest of each Event, so
  * that unchanged Events need not be decoded again.
  */
+
 import type { Event } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
@@ -10,6 +11,7 @@ import { delay } from '../../client/backoff.ts';
 import type { ObjectVersion } from '../../client/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import type { Runnable } from '../runtime/control-loop.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { cutoffMs, digestOf, expiredEvents } from './plan.ts';
 
 const ttlMs = 60 * 60 * 1000;
@@ -22,10 +24,13 @@ const maxEvents = 50_000;
 /** The maximum number of Events read or deleted in one batch. */
 const batchSize = 500;
 
-export function eventTtlController({ client, clock, logger, signal }: ControllerContext, most = maxEvents): Runnable {
+export function eventTtlController(
+  { client, clock, logger, signal }: ControllerContext,
+  most = maxEvents,
+): Runnable & { sweep(): Promise<void> } {
   /** The Events of the last sweep, reduced by `digestOf` and keyed by resourceVersion. */
   let digests = new Map<number, Event>();
-  return { run };
+  return { run, sweep };
 
   async function run(): Promise<void> {
     while (!signal.aborted) {
@@ -81,4 +86,15 @@ export function eventTtlController({ client, clock, logger, signal }: Controller
 function versionOf({ metadata }: Event): ObjectVersion {
   const { namespace, name = '', resourceVersion = '' } = metadata!;
   return { namespace, name, resourceVersion };
+}
+
+/** @deprecated Use {@link eventTtlController}. */
+export class EventTtlController extends ReleasedController<ReturnType<typeof eventTtlController>> {
+  constructor(context: ReleasedContext) {
+    super(context, eventTtlController);
+  }
+
+  sweep(): Promise<void> {
+    return this.controller.sweep();
+  }
 }

@@ -2,6 +2,7 @@
  * Deletes the contents of a terminating namespace and then finalizes it. Emptiness is checked with the API server,
  * never with a cache. Nothing can be created in a terminating namespace, so an empty one stays empty.
  */
+
 import type { Namespace, NamespaceCondition } from '../../api/generated/types/core-v1.ts';
 import { qualifiedResource } from '../../api/status.ts';
 import { resources, type TypedObject } from '../../api/types.ts';
@@ -10,6 +11,7 @@ import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { awaitCaches, confirm } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { type CustomResources, customResourceDefinitions } from '../shared/custom-resources.ts';
 import type { DeletableResource } from '../shared/deletable-resource.ts';
 import { isDeleting } from '../shared/owners.ts';
@@ -139,5 +141,12 @@ export function namespaceController(context: ControllerContext, options: Namespa
       for (const finalizer of metadata?.finalizers ?? [])
         finalizers.set(finalizer, (finalizers.get(finalizer) ?? 0) + 1);
     return { resource, count: items.length, hasMore: Boolean(next), finalizers };
+  }
+}
+
+/** @deprecated Use {@link namespaceController}. */
+export class NamespaceController extends ReleasedController {
+  constructor(context: ReleasedContext, options: NamespaceControllerOptions) {
+    super(context, (its) => namespaceController(its, options));
   }
 }

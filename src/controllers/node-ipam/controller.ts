@@ -2,10 +2,12 @@
  * Assigns each node its pod CIDRs, once. No two nodes share a range: a single worker allocates, it remembers its
  * assignments until the cache shows them, and its writes are fenced by the leader's term.
  */
+
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { freeRanges, isIPv6Range, podRangesOf } from './plan.ts';
 
 export interface NodeIpamOptions {
@@ -99,4 +101,11 @@ export function nodeIpamController(context: ControllerContext, options: NodeIpam
 
 function rangesOf({ spec }: Node): readonly string[] {
   return spec?.podCIDRs ?? (spec?.podCIDR ? [spec.podCIDR] : []);
+}
+
+/** @deprecated Use {@link nodeIpamController}. */
+export class NodeIpamController extends ReleasedController {
+  constructor(context: ReleasedContext, options: NodeIpamOptions) {
+    super(context, (its) => nodeIpamController(its, options));
+  }
 }

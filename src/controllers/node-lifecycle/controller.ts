@@ -15,6 +15,7 @@ import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { confirm } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { noteDisruption } from '../shared/disruption.ts';
 import { FailureBackoff } from '../workloads/failure-backoff.ts';
 import { type EvictionPace, readinessOf } from './disruption.ts';
@@ -65,7 +66,7 @@ const isReady = (node: Node) => readinessOf(node) === 'True';
 export function nodeLifecycleController(
   context: ControllerContext,
   { lastSeen, graceMs = defaultGraceMs, evictionMs }: NodeLifecycleOptions,
-): Runnable {
+): Runnable & Pick<Rounds, 'poll'> {
   const { client, clock } = context;
   const loop = new ControlLoop<Node>(context, {
     resource: resources.nodes,
@@ -132,7 +133,7 @@ export function nodeLifecycleController(
   });
   pods.addIndexer('node', ({ spec }) => (spec?.nodeName ? [spec.nodeName] : []));
 
-  return loop.runs(workers, reconcile, { whenSynced: () => void rounds.run() });
+  return { ...loop.runs(workers, reconcile, { whenSynced: () => void rounds.run() }), poll: () => rounds.poll() };
 
   function plan(node: Node, nowMs: number): NodePlan {
     return planNode({ node, silentMs: liveness.silentMs(keyOf(node)), graceMs, nowMs });
@@ -243,3 +244,19 @@ export function nodeLifecycleController(
     await client.delete(resources.pods, { namespace, name }, { preconditions: { uid } });
   }
 }
+
+/** @deprecated Use {@link nodeLifecycleController}. */
+export class NodeLifecycleController extends ReleasedController<ReturnType<typeof nodeLifecycleController>> {
+  constructor(context: ReleasedContext, options: NodeLifecycleOptions) {
+    super(context, (its) => nodeLifecycleController(its, options));
+  }
+
+  /** Polls the heartbeats once. */
+  async observe(): Promise<void> {
+    await this.prepare();
+    await this.controller.poll();
+  }
+}
+
+/** @deprecated An indexer of pods by their node. */
+export const podsByNode = { node: (pod: Pod): string[] => (pod.spec?.nodeName ? [pod.spec.nodeName] : []) };

@@ -73,6 +73,11 @@ export class Rounds {
       await this.#join();
   }
 
+  /** Polls the heartbeats once, or waits for the poll in progress. */
+  poll(): Promise<void> {
+    return this.#join();
+  }
+
   #join(): Promise<void> {
     this.#current ??= this.#ask().finally(() => {
       this.#current = undefined;

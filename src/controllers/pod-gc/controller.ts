@@ -2,6 +2,7 @@
  * Removes pods whose Node was deleted, terminating pods that are unbound or on an out-of-service node, and terminated
  * pods over a limit.
  */
+
 import type { Node, Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
@@ -9,6 +10,7 @@ import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { confirm, reach } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { noteDisruption } from '../shared/disruption.ts';
 import { DeletedLostNodes, isBeingCleanedUp, isOutOfService } from '../shared/lost-nodes.ts';
 import { isDeleting } from '../shared/owners.ts';
@@ -132,5 +134,12 @@ export function podGcController(context: ControllerContext, options: PodGcOption
     );
     const deletion = { gracePeriodSeconds: 0, preconditions: { uid } };
     await gone(client.delete(resources.pods, { namespace, name: name! }, deletion));
+  }
+}
+
+/** @deprecated Use {@link podGcController}. */
+export class PodGcController extends ReleasedController {
+  constructor(context: ReleasedContext, options?: PodGcOptions) {
+    super(context, (its) => podGcController(its, options));
   }
 }

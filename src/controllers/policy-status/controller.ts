@@ -7,6 +7,7 @@ import { createKindRegistry } from '../../api/registry.ts';
 import { builtInSchemas } from '../../api/schema/schema.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { customResourceDefinitions } from '../shared/custom-resources.ts';
 
 const workers = 2;
@@ -42,4 +43,11 @@ export function policyStatusController(context: ControllerContext): Runnable {
 function namesGroup({ spec }: ValidatingAdmissionPolicy, group: string): boolean {
   if (spec?.paramKind?.apiVersion?.startsWith(`${group}/`)) return true;
   return spec?.matchConstraints?.resourceRules?.some(({ apiGroups }) => apiGroups?.includes(group)) ?? false;
+}
+
+/** @deprecated Use {@link policyStatusController}. */
+export class PolicyStatusController extends ReleasedController {
+  constructor(context: ReleasedContext) {
+    super(context, policyStatusController);
+  }
 }

@@ -1,10 +1,12 @@
 /** Maintains the desired number of pods for each ReplicaSet or ReplicationController. */
+
 import type { ReplicaSet } from '../../api/generated/types/apps-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { selects } from '../shared/label-selector.ts';
 import { controllerOf, ownerIndexers } from '../shared/owners.ts';
 import { CreateWindow } from '../workloads/create-window.ts';
@@ -71,4 +73,11 @@ export function replicaSetController(context: ControllerContext, kind: ReplicaKi
   };
 
   return loop.runs(workers, reconcile, { restMs: (set) => restMsOf(kind.asReplicaSet(set)) });
+}
+
+/** @deprecated Use {@link replicaSetController}. */
+export class ReplicaSetController extends ReleasedController {
+  constructor(context: ReleasedContext, kind: ReplicaKind) {
+    super(context, (its) => replicaSetController(its, kind));
+  }
 }

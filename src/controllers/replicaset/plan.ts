@@ -130,3 +130,6 @@ export function withFailure(
     : { type: 'ReplicaFailure', status: 'True', lastTransitionTime: timestamp(nowMs), ...failure };
   return { ...rest, conditions: [...others, condition] };
 }
+
+/** @deprecated Use src/controllers/workloads/burst.ts. */
+export { burstReplicas } from '../workloads/burst.ts';

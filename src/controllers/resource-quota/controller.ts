@@ -3,6 +3,7 @@
  * transaction; this controller detects released usage. It reads a quota before listing the objects and writes it only
  * if it is unchanged, so a concurrent charge is never lost.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { CustomResourceDefinition } from '../../api/generated/types/apiextensions-v1.ts';
 import type { Pod, ResourceQuota } from '../../api/generated/types/core-v1.ts';
@@ -13,6 +14,7 @@ import type { KubernetesObject, TypedObject } from '../../api/types.ts';
 import type { ReconcileResult } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { customResourceDefinitions } from '../shared/custom-resources.ts';
 import type { DeletableResource } from '../shared/deletable-resource.ts';
 import { isFinished } from '../shared/pods.ts';
@@ -95,5 +97,12 @@ export function resourceQuotaController(context: ControllerContext, all: readonl
       if (isReason(error, 'Conflict')) return { requeueAfterMs: settleMs };
       throw error;
     }
+  }
+}
+
+/** @deprecated Use {@link resourceQuotaController}. */
+export class ResourceQuotaController extends ReleasedController {
+  constructor(context: ReleasedContext, all: readonly DeletableResource[]) {
+    super(context, (its) => resourceQuotaController(its, all));
   }
 }

@@ -171,16 +171,24 @@ export class ControlLoop<T extends TypedObject & { readonly status?: unknown }> 
   ): Runnable {
     const share = new CpuShare(this.context.clock);
     const pass = (key: string) => share.run(() => this.#pass(key, reconcile, restMs, bury, abandon));
-    const run = async () => {
-      const { signal, logger } = this.context;
-      if (!(await Promise.all(this.#synced)).every((synced) => synced)) return;
+    const allSynced = () => Promise.all(this.#synced);
+    let isRegistered = false;
+    const register = (synced: readonly boolean[]) => {
+      if (isRegistered || !synced.every((one) => one)) return isRegistered;
+      isRegistered = true;
       // Register only after all caches have synced, because `concerns` may read them. Existing objects arrive as add
       // events.
       const wake = (object: T) => concerns(object) && this.#queue.add(keyOf(object));
       this.objects.addHandler({ add: wake, update: wake, delete: wake });
       whenSynced?.();
-      await runWorkers(this.#queue, workers, pass, signal, logger);
+      return true;
     };
+    const run = async () => {
+      const { signal, logger } = this.context;
+      if (register(await allSynced())) await runWorkers(this.#queue, workers, pass, signal, logger);
+    };
+    const prepare = () => allSynced().then(register);
+    this.context.onLoop?.({ kind: this.kind.kind, prepare, pass, wake: (key) => this.wake([key]) });
     return { run };
   }
 

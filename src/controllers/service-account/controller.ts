@@ -1,9 +1,11 @@
 /** Ensures that every active namespace has the ServiceAccount `default` and the ConfigMap `kube-root-ca.crt`. */
+
 import type { ConfigMap, Namespace, ServiceAccount } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { type CurrentCa, followCa } from '../shared/current-ca.ts';
 import { isNamespaceTerminating } from '../shared/errors.ts';
 import { planNamespaceDefaults, rootCaName } from './plan.ts';
@@ -45,4 +47,11 @@ export function serviceAccountController(context: ControllerContext, ca: Current
  */
 function rethrow(error: unknown): void {
   if (!isReason(error, 'AlreadyExists') && !isReason(error, 'NotFound') && !isNamespaceTerminating(error)) throw error;
+}
+
+/** @deprecated Use {@link serviceAccountController}. */
+export class ServiceAccountController extends ReleasedController {
+  constructor(context: ReleasedContext, ca: CurrentCa) {
+    super(context, (its) => serviceAccountController(its, ca));
+  }
 }

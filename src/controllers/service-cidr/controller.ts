@@ -8,6 +8,7 @@ import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { awaitCaches } from '../runtime/evidence.ts';
 import { gone } from '../runtime/gone.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { planServiceCidr } from './plan.ts';
 
@@ -29,4 +30,11 @@ export function serviceCidrController(context: ControllerContext): Runnable {
     if (step.type === 'write') await gone(context.client.update(serviceCidrs, step.range, step.subresource));
     return step.type === 'wait' ? { requeueAfterMs: step.ms } : undefined;
   });
+}
+
+/** @deprecated Use {@link serviceCidrController}. */
+export class ServiceCidrController extends ReleasedController {
+  constructor(context: ReleasedContext) {
+    super(context, serviceCidrController);
+  }
 }

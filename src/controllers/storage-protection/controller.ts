@@ -13,6 +13,7 @@ import type { ApiClient } from '../../client/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { awaitCaches, readExactly } from '../runtime/evidence.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { attributesClassesOf, claimsOf, isClaimUsed, isVolumeUsed } from './plan.ts';
 
@@ -116,4 +117,18 @@ function released<T extends TypedObject>(
     },
     { concerns },
   );
+}
+
+/** @deprecated Use {@link storageProtectionController}. */
+export class StorageProtectionController extends ReleasedController {
+  constructor(context: ReleasedContext) {
+    super(context, storageProtectionController);
+  }
+
+  /** `item` is `claim KEY`, `volume NAME` or `class NAME`. */
+  override reconcile(item: string) {
+    const [word = '', key = ''] = item.split(' ');
+    const kinds = { claim: 'PersistentVolumeClaim', volume: 'PersistentVolume', class: 'VolumeAttributesClass' };
+    return this.reconcileIn(kinds[word as keyof typeof kinds], key);
+  }
 }

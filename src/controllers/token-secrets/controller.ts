@@ -1,9 +1,11 @@
 /** Fills Secrets of type `kubernetes.io/service-account-token`, and removes those whose account is gone. */
+
 import type { Secret, ServiceAccount } from '../../api/generated/types/core-v1.ts';
 import { resources } from '../../api/types.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import { ControlLoop, type Runnable } from '../runtime/control-loop.ts';
 import { gone } from '../runtime/gone.ts';
+import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
 import { type CurrentCa, followCa } from '../shared/current-ca.ts';
 import { accountAnnotation, filled, planTokenSecret, tokenSecretType } from './plan.ts';
 
@@ -53,4 +55,11 @@ export function tokenSecretsController(context: ControllerContext, options: Toke
 
 function isOf({ metadata }: Secret, account: ServiceAccount['metadata']): boolean {
   return metadata?.namespace === account?.namespace && metadata?.annotations?.[accountAnnotation] === account?.name;
+}
+
+/** @deprecated Use {@link tokenSecretsController}. */
+export class TokenSecretsController extends ReleasedController {
+  constructor(context: ReleasedContext, options: TokenSecretsOptions) {
+    super(context, (its) => tokenSecretsController(its, options));
+  }
 }

@@ -2,14 +2,17 @@
  * Renders `/metrics/resource` and `/metrics/probes` from a node's {@link Summary} and probe counts, under kubelet's
  * names. Pure.
  */
+
 import { type Labels, MetricsText } from './metrics-text.ts';
+import type { ProcessFacts } from './released-metrics.ts';
 import type { PodStats, Summary, SwapStats } from './summary.ts';
 
 const NANO = 1e9;
 
 const podLabels = ({ podRef }: PodStats): Labels => ({ namespace: podRef.namespace, pod: podRef.name });
 
-export function probeMetrics(probes: readonly (readonly [Labels, number])[]): string {
+export function probeMetrics(counts: ProcessFacts['probes'] | ProcessFacts): string {
+  const probes = 'probes' in counts ? counts.probes : counts;
   const text = new MetricsText();
   const help = 'Cumulative number of a liveness, readiness or startup probe for a container by result.';
   text.metric('prober_probe_total', 'counter', help, probes);
@@ -79,3 +82,6 @@ export function resourceMetrics({ node, pods }: Summary): string {
   ]);
   return text.toString();
 }
+
+/** @deprecated Use `cadvisor.ts` and src/lib/metrics. */
+export { cadvisorMetrics, type ProcessFacts, processMetrics } from './released-metrics.ts';

@@ -52,3 +52,6 @@ export function jobWarnings(
     ...templateWarnings(job, old, spec?.template, `${field}.template`),
   ];
 }
+
+/** @deprecated Use src/api/kinds/workload/name-warnings.ts. */
+export { nameWarnings } from '../workload/name-warnings.ts';

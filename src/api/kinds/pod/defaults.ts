@@ -119,3 +119,6 @@ function setVolumeDefaults(volume: Volume): void {
     if (item.resourceFieldRef) item.resourceFieldRef.divisor ??= '0';
   }
 }
+
+/** @deprecated Use src/lib/image-reference.ts. */
+export { isLatest as hasMovingTag } from '../../../lib/image-reference.ts';

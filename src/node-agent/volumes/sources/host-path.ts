@@ -36,7 +36,7 @@ export function persistentHostPath(onNode: OnNode): PersistentSource {
  * Creates the path if its type requires that, and returns its real location on the node. @throws Error when the path
  * does not match the type.
  */
-async function prepareHostPath(source: HostPathVolumeSource, onNode: OnNode): Promise<string> {
+export async function prepareHostPath(source: HostPathVolumeSource, onNode: OnNode): Promise<string> {
   const path = onNode(source.path);
   const type = source.type ?? '';
   if (type === 'DirectoryOrCreate') await mkdir(path, { recursive: true, mode: 0o755 });

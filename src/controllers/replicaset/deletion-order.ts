@@ -1,0 +1,2 @@
+/** @deprecated A released import path. Use src/controllers/workloads/deletion-order.ts. */
+export * from '../workloads/deletion-order.ts';

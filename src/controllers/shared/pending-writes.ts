@@ -1,0 +1,2 @@
+/** @deprecated A released import path. Use src/controllers/runtime/pending-writes.ts. */
+export * from '../runtime/pending-writes.ts';
