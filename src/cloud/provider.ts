@@ -150,7 +150,7 @@ export class CloudError extends Error {
   readonly isPassing: boolean;
   readonly retryAfterMs: number | undefined;
 
-  constructor(message: string, { isPassing = false, retryAfterMs, ...options }: CloudErrorOptions = {}) {
+  constructor(message?: string, { isPassing = false, retryAfterMs, ...options }: CloudErrorOptions = {}) {
     super(message, options);
     this.isPassing = isPassing || retryAfterMs !== undefined;
     this.retryAfterMs = retryAfterMs;

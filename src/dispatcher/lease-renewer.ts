@@ -19,8 +19,8 @@ export interface LeaseRenewerOptions {
   readonly client: ApiClient;
   readonly source: Pick<AssignmentSource, 'node'>;
   readonly lastSeen: LastSeen;
-  /** Returns the time between renewals. */
-  intervalMs(): number;
+  /** Returns the time between renewals. Default: `leaseRenewIntervalMs`. */
+  intervalMs?(): number;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -84,7 +84,7 @@ export class LeaseRenewer {
   }
 
   #renewed(node: string, lease: Lease): Lease {
-    const { clock, source, intervalMs } = this.#options;
+    const { clock, source, intervalMs = () => leaseRenewIntervalMs } = this.#options;
     const uid = source.node(node)?.metadata?.uid;
     const owner = uid && { apiVersion: 'v1', kind: 'Node', name: node, uid };
     return {

@@ -47,13 +47,13 @@ export interface SessionOptions {
   /** Whether this master has heard from the node recently. */
   isHeard(): boolean;
   /** Whether this master is overloaded, so that status writes are throttled and the agent is asked to delay updates. */
-  isBusy(): boolean;
+  isBusy?(): boolean;
   /** The throttle that all sessions share while this master is busy. */
-  readonly pace: Throttle;
+  readonly pace?: Throttle;
   /** Returns the masters' addresses for agents. Empty means unknown. */
-  masters(): readonly string[];
+  masters?(): readonly string[];
   /** Returns the same array until the list changes. Undefined means unknown. */
-  revocations(): readonly RevokedIdentity[] | undefined;
+  revocations?(): readonly RevokedIdentity[] | undefined;
   onClose(session: Session): void;
 }
 
@@ -140,7 +140,7 @@ export class Session {
    * before Welcome.
    */
   tellMasters(): void {
-    const addresses = [...this.#options.masters()];
+    const addresses = [...(this.#options.masters?.() ?? [])];
     const text = addresses.join();
     if (!this.#isWelcome || addresses.length === 0 || text === this.#sentMasters) return;
     this.#sentMasters = text;
@@ -152,7 +152,7 @@ export class Session {
    * behind the master that the agent used before.
    */
   tellRevocations(): void {
-    const revoked = this.#options.revocations();
+    const revoked = this.#options.revocations?.();
     if (!this.#isWelcome || !revoked || revoked === this.#sentRevocations) return;
     this.#sentRevocations = revoked;
     const entries = revoked.map(({ name, cutoffMs }) => ({ name, cutoffMs: BigInt(Math.floor(cutoffMs)) }));
@@ -225,13 +225,13 @@ export class Session {
         `the status batch has ${batch.updates.length} updates, but the limit is ${maxBatchUpdates}`,
       );
     this.#options.onSeen();
-    if (this.#options.isBusy()) await this.#options.pace.turn();
+    if (this.#options.isBusy?.()) await this.#options.pace?.turn();
     await turnQueue.enter('statuses', batch.updates.length, this.#abort.signal);
     // Drop the batch if the session has closed, because it could overwrite a newer status. The agent sends it again in
     // its next session.
     if (this.#abort.signal.aborted) return;
     const refusals = await this.#writer.write(batch);
-    const restMs = BigInt(this.#options.isBusy() ? busyRestMs : 0);
+    const restMs = BigInt(this.#options.isBusy?.() ? busyRestMs : 0);
     await this.#send({ message: { case: 'ack', value: { sequence: batch.sequence, refusals, restMs } } });
   }
 

@@ -1,4 +1,5 @@
 /** Provides the content of the agent's read-only HTTP endpoints: health, pods, stats, metrics and configuration. */
+import { availableParallelism, totalmem } from 'node:os';
 import type { KubernetesObject } from '../api/types.ts';
 import { HealthMetrics } from '../lib/metrics/health-metrics.ts';
 import { metrics } from '../lib/metrics/registry.ts';
@@ -17,14 +18,16 @@ export interface NodePagesOptions {
   readonly workers: ReadonlyMap<string, PodWorker>;
   readonly probes: ProbeManager;
   readonly configuration: object;
-  readonly machine: Pick<Machine, 'cpus' | 'memoryBytes'>;
+  /** Default: this host. */
+  readonly machine?: Pick<Machine, 'cpus' | 'memoryBytes'>;
   /** Returns the metrics of the node's network. */
   readonly networkMetrics?: (() => Promise<string>) | undefined;
   readonly problem: () => string | undefined;
 }
 
 export function createNodePages(options: NodePagesOptions): NodePages {
-  const { stats, workers, probes, configuration, networkMetrics, machine, problem } = options;
+  const { stats, workers, probes, configuration, networkMetrics, problem } = options;
+  const { machine = { cpus: availableParallelism(), memoryBytes: totalmem() } } = options;
   const health = new HealthMetrics();
   return {
     problem,

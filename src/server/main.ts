@@ -58,9 +58,9 @@ interface Aside {
 /**
  * Runs the master until it is signaled to stop.
  *
- * @param checkNextStart Throws if this master could not start again.
+ * @param checkNextStart Throws if this master could not start again. Without it, requests to restart are refused.
  */
-export async function runMaster(config: MasterConfig, checkNextStart: () => void): Promise<void> {
+export async function runMaster(config: MasterConfig, checkNextStart: () => void = refuseRestart): Promise<void> {
   const logger = createLogger(config.name);
   useTlsPolicy(config.tlsPolicy);
   const stop = new AbortController();
@@ -342,4 +342,8 @@ function stopServingAsCopy(config: MasterConfig, reason: string, logger: Logger)
 
 function describe(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
+}
+
+function refuseRestart(): never {
+  throw new Error('this master was started without a check of its next start: restart it on its host');
 }

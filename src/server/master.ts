@@ -39,9 +39,9 @@ export interface StartOptions extends ConsensusOptions {
   onCopy(reason: string): void;
   /**
    * Called if this master has moved and its log may lack entries that it acknowledged. It must be admitted as a new
-   * member.
+   * member. Default: `onCopy`.
    */
-  onOutdated(reason: string): void;
+  onOutdated?(reason: string): void;
   /**
    * Called when an administrator requests a restart. Returns at once.
    * @throws Error that says why the master could not start again
@@ -82,7 +82,7 @@ export async function startMaster(
   const members = followMembers(context, consensus, certificates, {
     onBroken: options.onBroken,
     onCopy: options.onCopy,
-    onOutdated: options.onOutdated,
+    onOutdated: options.onOutdated ?? options.onCopy,
     onStateLost: options.onStateLost,
     onNextEpoch: options.onNextEpoch,
     onEpochBegun: options.onEpochBegun,

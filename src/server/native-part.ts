@@ -2,7 +2,15 @@
 import { createRequire } from 'node:module';
 
 /** Returns why RocksDB's native module cannot be loaded on this host, or undefined if it loads. */
-export function nativePartProblem(
+export function nativePartProblem(machine?: string, load?: (name: string) => unknown): string | undefined;
+/** @deprecated `directory` is ignored, because each platform's build is a package of its own. */
+export function nativePartProblem(directory: string | undefined, machine: string | undefined): string | undefined;
+export function nativePartProblem(first?: string, second?: string | ((name: string) => unknown)): string | undefined {
+  if (typeof second === 'string') return problemOn(second);
+  return problemOn(first?.includes('/') ? undefined : first, second);
+}
+
+function problemOn(
   machine = `${process.platform}-${process.arch}`,
   load: (name: string) => unknown = loadBuild,
 ): string | undefined {

@@ -27,6 +27,11 @@ export class KeyHistory {
     return isTombstone(this.#newest) ? undefined : this.#newest;
   }
 
+  /** @deprecated Use {@link unneeded}. */
+  unreadable(revision: number): number {
+    return this.unneeded(revision, false);
+  }
+
   push(version: Version): void {
     if (this.#older) {
       // Drops the cached view of the third-newest version. Watchers read a change and the version before it, and older

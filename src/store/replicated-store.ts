@@ -2,12 +2,13 @@
  * Implements the {@link Store} interface over the local state and a {@link Proposer}. Writes go through the log and are
  * evaluated at their position in it. Reads use this replica's state.
  */
+
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Proposer } from '../raft/types.ts';
 import type { ApplyResult } from './apply.ts';
 import { hashUpTo, nextTurn, verify } from './background.ts';
 import { type Command, puts } from './command.ts';
-import { encodeCommand } from './command-codec.ts';
+import { encodeCommand, newestFormat } from './command-codec.ts';
 import { KeepAliveBatcher } from './keep-alive-batcher.ts';
 import { type LeaseKeeperOptions, runLeaseKeeper } from './lease-keeper.ts';
 import { compactionUnits, maxKeyBytesOfFormat2 } from './limits.ts';
@@ -41,7 +42,7 @@ export interface ReplicatedStoreOptions {
   readonly clock?: Clock | undefined;
   readonly quota: Quota;
   /** Returns the newest command format that all members support. */
-  readonly knownFormat: () => number;
+  readonly knownFormat?: () => number;
   /** Returns whether all members support compressed batches. Default false. */
   readonly mayCompress?: (() => boolean) | undefined;
   /** Returns 64 random bits, for lease IDs. */
@@ -67,7 +68,7 @@ export class ReplicatedStore implements Store {
     this.#clock = options.clock ?? systemClock;
     this.#quota = options.quota;
     this.#randomId = options.randomId;
-    this.#knownFormat = options.knownFormat;
+    this.#knownFormat = options.knownFormat ?? (() => newestFormat);
     this.#mayCompress = options.mayCompress;
     this.#keepAlives = new KeepAliveBatcher(async (ids, writeOptions) => {
       const { ttlSeconds } = await this.#propose('lease-keep-alive', { ids }, writeOptions);

@@ -249,7 +249,7 @@ export class State {
   }
 
   /** Sets the revisions from a snapshot's header. */
-  loadRevisions(revision: number, compactedRevision: number, keepsDeletions: boolean): void {
+  loadRevisions(revision: number, compactedRevision: number, keepsDeletions = false): void {
     assert(this.#keys.size === 0, 'a snapshot can be loaded only into an empty state');
     this.#revision = revision;
     this.#compactedRevision = compactedRevision;

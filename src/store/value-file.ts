@@ -75,7 +75,14 @@ export class ValueFile {
    * Writes contiguous slots, normally with one system call. `parts` holds one slot-sized buffer per slot, and must not
    * change until the promise settles. Resolves to undefined if the write fails or too little disk space is free.
    */
-  async write(starts: readonly number[], parts: readonly Uint8Array[]): Promise<Place[] | undefined> {
+  write(starts: readonly number[], parts: readonly Uint8Array[]): Promise<Place[] | undefined>;
+  /** @deprecated Takes one place, and writes `bytes` to it. */
+  write(bytes: Uint8Array): Promise<Place | undefined>;
+  async write(
+    starts: readonly number[] | Uint8Array,
+    parts: readonly Uint8Array[] = [],
+  ): Promise<Place[] | Place | undefined> {
+    if (starts instanceof Uint8Array) return (await this.write(this.take(1), [starts]))?.[0];
     const end = starts.at(-1)! + this.#placeBytes;
     try {
       if (end > this.#size) this.#checkFreeSpace();

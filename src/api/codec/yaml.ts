@@ -16,11 +16,30 @@ const maxReported = 100;
  *
  * @throws Error for invalid YAML or excessive alias expansion
  */
-export function parseYaml(text: string): ParsedYaml {
+export function parseYaml(text: string): ParsedYaml & WithPaths {
   const { value, contents } = readDocuments(text)[0] ?? { value: null, contents: null };
   const duplicateLines: string[] = [];
   collect(contents, text, duplicateLines);
-  return { value, duplicateLines };
+  const duplicates = { get: () => [...new Set(duplicatePaths(contents, ''))] };
+  return Object.defineProperty({ value, duplicateLines }, 'duplicates', duplicates) as ParsedYaml & WithPaths;
+}
+
+interface WithPaths {
+  /** @deprecated The paths of duplicate keys, computed on access. Use `duplicateLines`. */
+  readonly duplicates: string[];
+}
+
+function duplicatePaths(node: unknown, path: string): string[] {
+  if (isSeq(node)) return node.items.flatMap((item, index) => duplicatePaths(item, `${path}[${index}]`));
+  if (!isMap(node)) return [];
+  const seen = new Set<string>();
+  return node.items.flatMap(({ key, value }) => {
+    const name = String(key);
+    const own = path === '' ? name : `${path}.${name}`;
+    const isRepeated = seen.has(name) && name !== '<<';
+    seen.add(name);
+    return [...duplicatePaths(value, own), ...(isRepeated ? [own] : [])];
+  });
 }
 
 /** Formats several errors as Go's YAML library does. */

@@ -74,13 +74,15 @@ export class Aggregator {
     remote: RemoteService,
     path: string,
     signal: AbortSignal,
-    user: UserInfo = aggregatorUser,
+    userOrAccept: UserInfo | string = aggregatorUser,
   ): Promise<{ readonly status: number; readonly contentType: string; readonly body: Buffer }> {
+    const [user, accept] =
+      typeof userOrAccept === 'string' ? [aggregatorUser, userOrAccept] : [userOrAccept, 'application/json'];
     const upstream = await this.#connect(remote, path, {}, signal);
     const { socket, host } = upstream;
     try {
       const answer = await new Promise<IncomingMessage>((resolve, reject) => {
-        const headers = { host, accept: 'application/json', ...identityHeaders(user) };
+        const headers = { host, accept, ...identityHeaders(user) };
         httpRequest({ path, headers, setHost: false, createConnection: () => socket as never, signal })
           .on('response', resolve)
           .on('error', reject)

@@ -2,6 +2,7 @@
  * Handles `Impersonate-User` and related headers, with which an authorized caller acts as another user. The headers are
  * never silently ignored, because the request would then run as the caller.
  */
+import type { IncomingHttpHeaders } from 'node:http';
 import { ApiError } from '../../api/status.ts';
 import { headerValues } from '../../lib/http/header-text.ts';
 import { anonymousUser } from '../authentication/index.ts';
@@ -31,11 +32,12 @@ const maxValues = 64;
  * @throws ApiError Forbidden, BadRequest
  */
 export async function impersonate(
-  rawHeaders: readonly string[],
+  headers: readonly string[] | IncomingHttpHeaders,
   caller: UserInfo,
   authorizer: Authorizer,
   info?: RequestInfo,
 ): Promise<UserInfo> {
+  const rawHeaders = Array.isArray(headers) ? headers : toRawHeaders(headers as IncomingHttpHeaders);
   const wanted = impersonates(rawHeaders) ? wantedBy(rawHeaders) : undefined;
   if (!wanted) return caller;
   let refusal: ApiError | undefined;
@@ -115,4 +117,13 @@ function safelyDecoded(key: string): string {
   } catch {
     return key;
   }
+}
+
+/** Node.js joins repeated headers with commas, so groups and extra values are split there. */
+function toRawHeaders(headers: IncomingHttpHeaders): string[] {
+  return Object.entries(headers).flatMap(([name, value = []]) => {
+    const isList = /^impersonate-(group|extra-)/.test(name);
+    const values = [value].flat().flatMap((one) => (isList ? one.split(',') : [one]));
+    return values.flatMap((one) => [name, one.trim()]);
+  });
 }

@@ -32,7 +32,13 @@ interface Row extends RowForm {
 const rows = new GenerationalCache<Uint8Array, Row>(budgetBytes);
 let forgetting: NodeJS.Timeout | undefined;
 
-export function rowText(definition: ResourceDefinition, record: ObjectRecord, form: RowForm, nowMs: number): string {
+export function rowText(
+  definition: ResourceDefinition,
+  record: ObjectRecord,
+  wanted: RowForm | MetaVersion,
+  nowMs: number,
+): string {
+  const form = typeof wanted === 'string' ? { version: wanted, isShort: false } : wanted;
   const { value, revision } = record;
   let row = rows.get(value);
   const { version, isShort } = form;

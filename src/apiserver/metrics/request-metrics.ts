@@ -113,7 +113,7 @@ export function deprecatedApiRequested({
 /** Records the metrics of a request in progress. Call `end` exactly once. */
 export interface RequestRecord {
   /** `elsewhereMs` is the time spent waiting in priority and fairness queues or for webhooks. */
-  end(code: number, bytes: number | undefined, elsewhereMs: number): void;
+  end(code: number, bytes: number | undefined, elsewhereMs?: number): void;
 }
 
 export function beginRequest(api: ResourceApi, info: RequestInfo, isLong: boolean, dryRun: string): RequestRecord {
@@ -122,7 +122,7 @@ export function beginRequest(api: ResourceApi, info: RequestInfo, isLong: boolea
   gauge.add(1);
   const startedMs = performance.now();
   return {
-    end(code, bytes, elsewhereMs) {
+    end(code, bytes, elsewhereMs = 0) {
       gauge.add(-1);
       series.total(code).add();
       if (isLong) return;

@@ -26,7 +26,7 @@ export class EndpointError extends Error {
   /** Whether the failure is a connection reset or a 429, 500 or 504 response, which `review` retries. */
   readonly isPassing: boolean;
 
-  constructor(message: string, options?: ErrorOptions & { isPassing?: boolean }) {
+  constructor(message?: string, options?: ErrorOptions & { isPassing?: boolean }) {
     super(message, options);
     this.isPassing = options?.isPassing ?? false;
   }

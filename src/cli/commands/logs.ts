@@ -31,7 +31,9 @@ export interface LogsOptions extends DirOption {
 }
 
 /** `second` is a pod's container or, after `test`, the file of a LogPipeline. */
-export async function logs(name?: string, second?: string, options: LogsOptions = {}): Promise<void> {
+export async function logs(name?: string, second?: string | LogsOptions, options: LogsOptions = {}): Promise<void> {
+  // Released callers pass the options in second place.
+  if (typeof second === 'object') return logs(name, undefined, second);
   if (options.input !== undefined) {
     if (name !== 'test' || second === undefined)
       throw usageError('--input is valid only in "trimast logs test -f PIPELINE.yaml --input LINES.log"');

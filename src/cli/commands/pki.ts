@@ -46,13 +46,13 @@ export async function pkiInit(options: { pki: string; name: string }): Promise<v
 export interface MasterOptions extends PkiOptions {
   readonly clusterDomain: string;
   /** One range per IP family, separated by a comma. */
-  readonly serviceCidr: string;
+  readonly serviceCidr?: string;
 }
 
 export async function pkiIssueMaster(name: string, options: MasterOptions): Promise<void> {
   const { ips, dnsNames } = splitAddresses(options, `the addresses at which ${name} and its load balancer are reached`);
   // Pods reach the API at the first address of the Service range.
-  const addresses = [...ips, ...options.serviceCidr.split(',').map((range) => hostAt(range.trim(), 1))];
+  const addresses = [...ips, ...(options.serviceCidr?.split(',') ?? []).map((range) => hostAt(range.trim(), 1))];
   await issue(name, masterCertificate({ name, addresses, dnsNames, clusterDomain: options.clusterDomain }), options);
 }
 

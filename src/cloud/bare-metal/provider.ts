@@ -40,7 +40,7 @@ export interface BareMetalOptions {
 /** `pools` and `isRouted` are read at every call, so they may change. */
 export function createBareMetalProvider(
   options: BareMetalOptions,
-): CloudProvider & { readonly loadBalancers: LoadBalancers } {
+): CloudProvider & { readonly loadBalancerClass: string; readonly loadBalancers: LoadBalancers } {
   const { silent, cutOff = () => new Set<string>() } = options;
   /** Assigned addresses by Service key, including those that the cached Services do not show yet. */
   const given = new Map<string, readonly string[]>();

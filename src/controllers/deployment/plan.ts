@@ -56,7 +56,14 @@ interface Step {
   readonly cleanUp?: boolean;
 }
 
-export function planDeployment(observation: DeploymentObservation): DeploymentPlan {
+/** @deprecated Has the pod counts by ReplicaSet UID. Use {@link DeploymentObservation}. */
+type CountedObservation = Omit<DeploymentObservation, 'livePodsOf'> & {
+  readonly livePods: ReadonlyMap<string, number>;
+};
+
+export function planDeployment(observation: DeploymentObservation | CountedObservation): DeploymentPlan {
+  if (!('livePodsOf' in observation))
+    return planDeployment({ ...observation, livePodsOf: (set) => observation.livePods.get(set.metadata!.uid!) ?? 0 });
   const { deployment, replicaSets, nowMs } = observation;
   const newSet = findNewSet(replicaSets, deployment.spec!.template);
   const oldSets = replicaSets.filter((set) => set !== newSet);

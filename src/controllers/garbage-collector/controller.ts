@@ -37,7 +37,7 @@ const uncachedRetryMs = 5_000;
 const brokenCacheRetryMs = 60_000;
 
 export class GarbageCollector {
-  readonly #context: ControllerContext;
+  readonly #context: Omit<ControllerContext, 'clientOf'>;
   readonly #graph: ObjectGraph;
   /** UIDs of objects to check. */
   readonly #queue: WorkQueue;
@@ -53,7 +53,11 @@ export class GarbageCollector {
   readonly #recorder: EventRecorder;
   readonly #custom: CustomResources | undefined;
 
-  constructor(context: ControllerContext, resources: readonly DeletableResource[], custom?: CustomResources) {
+  constructor(
+    context: Omit<ControllerContext, 'clientOf'>,
+    resources: readonly DeletableResource[],
+    custom?: CustomResources,
+  ) {
     this.#context = context;
     this.#custom = custom;
     this.#recorder = context.recorderFor('garbage-collector-controller');

@@ -17,13 +17,13 @@ const indexers = {
 };
 
 export class ObjectGraph {
-  readonly #context: ControllerContext;
+  readonly #context: Omit<ControllerContext, 'clientOf'>;
   readonly #informers = new Map<DeletableResource, Informer<TypedObject>>();
   /** The informers of the few resources that have ever had an object with an owner. */
   readonly #ofDependents = new Map<DeletableResource, Informer<TypedObject>>();
   readonly #byKind = new Map<string, DeletableResource>();
 
-  constructor(context: ControllerContext, resources: readonly DeletableResource[]) {
+  constructor(context: Omit<ControllerContext, 'clientOf'>, resources: readonly DeletableResource[]) {
     this.#context = context;
     for (const resource of resources) this.add(resource);
   }

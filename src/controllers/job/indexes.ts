@@ -60,6 +60,49 @@ export class IndexSet {
   *ascending(): Generator<number> {
     for (const [first, last] of this.ranges) for (let index = first; index <= last; index++) yield index;
   }
+
+  // Released callers use the following members of `Set`. The controller uses none of them.
+
+  /** @deprecated Use {@link ascending}. */
+  [Symbol.iterator](): Generator<number> {
+    return this.ascending();
+  }
+
+  /** @deprecated Use {@link ascending}. */
+  values(): Generator<number> {
+    return this.ascending();
+  }
+
+  /** @deprecated Use {@link ascending}. */
+  keys(): Generator<number> {
+    return this.ascending();
+  }
+
+  /** @deprecated Use {@link ascending}. */
+  forEach(visit: (index: number, key: number, set: this) => void): void {
+    for (const index of this.ascending()) visit(index, index, this);
+  }
+
+  /** @deprecated Use {@link with}, which leaves this set unchanged. */
+  add(index: number): this {
+    return Object.assign(this, this.with([index]));
+  }
+
+  /** @deprecated Use {@link without}, which leaves this set unchanged. */
+  delete(index: number): boolean {
+    const had = this.has(index);
+    Object.assign(this, this.without(new IndexSet([[index, index]])));
+    return had;
+  }
+
+  /** @deprecated Use a new set. */
+  clear(): void {
+    Object.assign(this, new IndexSet());
+  }
+}
+
+export function toIndexSet(indexes: IndexSet | ReadonlySet<number>): IndexSet {
+  return indexes instanceof IndexSet ? indexes : new IndexSet().with([...indexes]);
 }
 
 export function readIndexes(text: string | undefined): IndexSet {
@@ -72,7 +115,8 @@ export function readIndexes(text: string | undefined): IndexSet {
 }
 
 /** Formats the set as in a Job's status. Three or more consecutive indexes are written as a range. */
-export function writeIndexes({ ranges }: IndexSet): string {
+export function writeIndexes(indexes: IndexSet | ReadonlySet<number>): string {
+  const { ranges } = toIndexSet(indexes);
   return ranges
     .map(([first, last]) => (first === last ? first : `${first}${last - first === 1 ? ',' : '-'}${last}`))
     .join(',');

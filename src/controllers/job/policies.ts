@@ -1,7 +1,7 @@
 /** Evaluates pod failure policies and success policies. The first matching rule applies. Pure. */
 import type { JobSpec, PodFailurePolicyRule } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
-import { type IndexSet, readIndexes } from './indexes.ts';
+import { type IndexSet, readIndexes, toIndexSet } from './indexes.ts';
 
 export interface Failure {
   readonly action: 'Count' | 'Ignore' | 'FailIndex' | 'FailJob';
@@ -37,7 +37,11 @@ function matchCondition({ metadata, status }: Pod, { onPodConditions = [] }: Pod
 }
 
 /** Returns the condition message if the succeeded indexes satisfy the success policy, otherwise undefined. */
-export function matchSuccessPolicy({ successPolicy }: JobSpec, succeeded: IndexSet): string | undefined {
+export function matchSuccessPolicy(
+  { successPolicy }: JobSpec,
+  indexes: IndexSet | ReadonlySet<number>,
+): string | undefined {
+  const succeeded = toIndexSet(indexes);
   const index = (successPolicy?.rules ?? []).findIndex(({ succeededIndexes, succeededCount }) => {
     if (succeededIndexes === undefined) return succeeded.size >= (succeededCount ?? Number.POSITIVE_INFINITY);
     const counting = readIndexes(succeededIndexes);

@@ -13,15 +13,20 @@ export interface ReplicaKind extends ControlledKind {
   status(planned: ReplicaSetStatus): ReplicaSetStatus;
 }
 
-export const replicaSetKind: ReplicaKind = {
+type BuiltInKind = ReplicaKind & { readonly apiVersion: string; readonly component: string };
+
+export const replicaSetKind: BuiltInKind = {
   resource: resources.replicaSets,
+  apiVersion: 'apps/v1',
   kind: 'ReplicaSet',
+  component: 'replicaset-controller',
   asReplicaSet: (stored) => stored,
   status: (planned) => planned,
 };
 
-export const replicationControllerKind: ReplicaKind = {
+export const replicationControllerKind: BuiltInKind = {
   resource: resources.replicationControllers,
+  apiVersion: 'v1',
   kind: 'ReplicationController',
   component: 'replication-controller',
   asReplicaSet: (stored) => {

@@ -37,7 +37,9 @@ export class PodControl {
    * Creates as many of the pods as the budget for Pending pods allows, in batches of 1, 8, 64, …, so that an exhausted
    * quota does not cause a flood of rejections. Stops at the first failed batch.
    */
-  async create<W>(owner: TypedObject, wanted: readonly W[], podFor: (one: W) => Pod): Promise<void> {
+  create<W>(owner: TypedObject, wanted: readonly W[], podFor: (one: W) => Pod): Promise<void>;
+  create(owner: TypedObject, pods: readonly Pod[]): Promise<void>;
+  async create<W>(owner: TypedObject, wanted: readonly W[], podFor = (one: W) => one as Pod): Promise<void> {
     if (wanted.length === 0 || this.#isDoomed(owner)) return;
     await this.#withinBudget(owner, podFor(wanted[0]!), wanted.length, async (count) => {
       for (let done = 0, batch = 1; done < count; done += batch, batch *= growth)

@@ -25,7 +25,7 @@ export interface NetworkStreamOptions {
   readonly nodeName: string;
   readonly source: NetworkSource;
   /** `network.bgp` of the configuration as JSON, or ''. */
-  readonly bgp: string;
+  readonly bgp?: string;
   readonly encryption?: Response['encryption'];
   /** Returns the nodes that new connections should currently avoid. */
   suspects(): readonly string[];
@@ -130,7 +130,7 @@ export class NetworkStream {
   #takeFirst(): Pick<Response, 'full' | 'podsScoped' | 'suspects' | 'bgp' | 'encryption'> {
     if (this.#begun) return {};
     this.#begun = true;
-    const { suspects, bgp, encryption } = this.#options;
+    const { suspects, bgp = '', encryption } = this.#options;
     const podsScoped = this.#scope !== undefined;
     return {
       full: this.#full,

@@ -1,14 +1,17 @@
 /** Parses logfmt lines such as `level=info msg="it runs" took=3ms ready`. Pure. */
 import { withoutColors } from './colors.ts';
 
+interface Logfmt {
+  fields: Record<string, string | string[] | boolean>;
+  rest: string;
+}
+
 /**
  * Returns undefined for a line that has no `name=value` pair, or has an empty name or an unterminated quote. A repeated
  * name gets a list of values. If exactly one word has no value and is not already a name, it becomes a field set to
  * `true`; otherwise such words are treated as prose and returned as `rest`.
  */
-export function parseLogfmt(
-  line: string,
-): { fields: Record<string, string | string[] | boolean>; rest: string } | undefined {
+export function readLogfmt(line: string): Logfmt | undefined {
   const text = withoutColors(line);
   const found = new Map<string, string | string[]>();
   const words: string[] = [];
@@ -65,4 +68,19 @@ function quoted(text: string, start: number): Value | undefined {
   } catch {
     return { text: inner, end: end + 1 };
   }
+}
+
+/**
+ * @deprecated Use {@link readLogfmt}. This result also has each field as a property that is not enumerable, with its last
+ * value, or `true` for a word without one. Fields named `fields` or `rest` are only in `fields`.
+ */
+export function parseLogfmt(line: string): (Logfmt & Record<string, string | boolean>) | undefined {
+  const parsed = readLogfmt(line);
+  if (!parsed) return undefined;
+  const words = parsed.rest === '' ? [] : parsed.rest.split(' ').map((word) => [word, true] as const);
+  for (const [name, found] of new Map<string, Logfmt['fields'][string]>([...words, ...Object.entries(parsed.fields)])) {
+    const value = Array.isArray(found) ? found.at(-1) : found;
+    if (!Object.hasOwn(parsed, name)) Object.defineProperty(parsed, name, { value, writable: true });
+  }
+  return parsed as Logfmt & Record<string, string | boolean>;
 }

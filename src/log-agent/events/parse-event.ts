@@ -6,7 +6,7 @@ import { RE2JS } from 're2js';
 import type { LogFormat, LogPipelineSpec } from '../../api/log-pipelines/types.ts';
 import type { Fields } from './field-paths.ts';
 import { parseJsonFields } from './json-fields.ts';
-import { parseLogfmt } from './logfmt.ts';
+import { readLogfmt } from './logfmt.ts';
 import { type LineRule, stackTraces } from './stack-traces.ts';
 
 export interface Parsed {
@@ -40,7 +40,7 @@ export function eventFormat(spec: LogPipelineSpec['parse'], named?: LogFormat): 
 
 function parserOf(format: LogFormat, pattern: string): ParseText | undefined {
   if (format === 'json') return parseJson;
-  if (format === 'logfmt') return parseLogfmt;
+  if (format === 'logfmt') return readLogfmt;
   return format === 'regex' ? byPattern(pattern) : undefined;
 }
 

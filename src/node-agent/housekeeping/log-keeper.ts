@@ -18,7 +18,7 @@ const FLOOD_INTERVAL_MS = 1_000;
 export interface LogKeeperOptions {
   readonly limits: RotationLimits;
   /** Tracks the files that log pipelines have not sent yet. */
-  readonly kept: (KeptLogs & { look(): Promise<void> }) | undefined;
+  readonly kept?: (KeptLogs & { look(): Promise<void> }) | undefined;
   readonly runtime: Runtime;
   readonly storage: PodStorage;
   readonly workers: ReadonlyMap<string, PodWorker>;

@@ -95,7 +95,8 @@ export class ImageRecords {
   }
 
   /** Records a successful pull. `credential` is the one that the registry accepted; undefined for an anonymous pull. */
-  async succeeded(image: string, { id, names = [] }: FoundImage, credential: Credential | undefined): Promise<void> {
+  async succeeded(image: string, found: FoundImage | string, credential: Credential | undefined): Promise<void> {
+    const { id, names = [] }: FoundImage = typeof found === 'string' ? { id: found } : found;
     const repository = repositoryOf(image);
     const digest = names.find((name) => name.startsWith(`${repository}@`))?.slice(repository.length + 1);
     await this.#keep(image, id, withProof(this.#pulled.get(id)?.access[repository], credential), digest);

@@ -17,9 +17,9 @@ export interface NetworkMetricsSources {
   dnsRequests(): Iterable<readonly [protocol: string, count: number]>;
   /** Packets that policies dropped, by direction. */
   drops(): Promise<ReadonlyMap<string, number>>;
-  routers(): Iterable<readonly [address: string, isUp: boolean]>;
+  routers?(): Iterable<readonly [address: string, isUp: boolean]>;
   /** The number of addresses that this node offers to the routers, even while no BGP session is up. */
-  routedAddresses(): number;
+  routedAddresses?(): number;
 }
 
 export class NetworkMetrics {
@@ -100,7 +100,15 @@ export class NetworkMetrics {
   }
 
   #addSampled(): void {
-    const { view, policyCount, dnsAnswers, dnsRequests, dnsResponses, routers, routedAddresses } = this.#sources;
+    const {
+      view,
+      policyCount,
+      dnsAnswers,
+      dnsRequests,
+      dnsResponses,
+      routers = () => [],
+      routedAddresses = () => 0,
+    } = this.#sources;
     const gauge = (name: string, help: string, read: () => number) =>
       this.#registry.sampled({ name, help, type: 'gauge' }, () => [[[], read()]]);
     gauge('trimast_services', 'Services that this node knows', () => view.services.size);

@@ -25,12 +25,24 @@ const nodesOrganization = 'system:nodes';
  *
  * @throws ApiError `Unauthorized` for an unknown caller, `Forbidden` for one without permission
  */
-export async function authenticate(
+export function authenticate(
   request: IncomingMessage,
   route: () => Route,
   tokens: TokenCallers | undefined,
-): Promise<Route> {
-  return (await identify(request, route, tokens)).route;
+): Promise<Route>;
+/** @deprecated Admits only the certificates of masters and administrators, and throws synchronously. */
+export function authenticate(request: IncomingMessage): void;
+export function authenticate(
+  request: IncomingMessage,
+  route?: () => Route,
+  tokens?: TokenCallers,
+): Promise<Route> | undefined {
+  if (route) return identify(request, route, tokens).then((identified) => identified.route);
+  const { socket } = request;
+  if (!(socket instanceof TLSSocket) || !socket.authorized) throw new ApiError('Unauthorized', 'Unauthorized');
+  const { CN = '', O = [] } = socket.getPeerCertificate().subject;
+  if ([O].flat().some((organization) => allowedOrganizations.has(organization))) return undefined;
+  throw new ApiError('Forbidden', `user "${CN}" may not use the node's API: only masters may`);
 }
 
 /** Like {@link authenticate}, but also returns the caller. */

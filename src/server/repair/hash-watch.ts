@@ -53,8 +53,8 @@ export interface HashWatchOptions {
   readonly onOthers?: ((index: number) => void) | undefined;
   /** Called once if this replica's state differs from the majority's. */
   readonly onDiffers: (reason: string) => void;
-  /** Called once if the state in memory is damaged. The data on disk may still be intact. */
-  readonly onMemoryDamaged: (reason: string) => void;
+  /** Called once if the state in memory is damaged. The data on disk may still be intact. Default: `onDiffers`. */
+  readonly onMemoryDamaged?: (reason: string) => void;
 }
 
 export interface HashWatch {
@@ -122,7 +122,7 @@ export function startHashWatch(options: HashWatchOptions): HashWatch {
     if (ok) logger.debug({ versions }, 'the state in memory matches its hash');
     else
       end(
-        options.onMemoryDamaged,
+        options.onMemoryDamaged ?? options.onDiffers,
         `its state in memory has changed without a write: hash ${found} instead of ${expected}`,
       );
   };

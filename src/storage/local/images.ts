@@ -63,7 +63,7 @@ export async function allocatedBytes(path: string): Promise<number> {
 const patientPause = { baseMs: 60_000, bytesPerMs: 5_000 };
 
 export interface CopyOptions extends Partial<Pick<CopyLimits, 'around' | 'hasRoomForCopy'>> {
-  readonly isDurable?: boolean;
+  readonly isDurable?: boolean | undefined;
   readonly maxPauseMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }

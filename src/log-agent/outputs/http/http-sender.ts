@@ -80,14 +80,15 @@ export class HttpSender {
    * `isAboutEvents` is set. A status alone does not prove that the events are invalid, because a proxy may have sent
    * it.
    */
-  refusal(answer: HttpAnswer, isAboutEvents = false): OutputError {
+  refusal(answer: HttpAnswer, isAboutEvents: boolean | ((status: number) => boolean) = false): OutputError {
     const { status, body, retryAfterMs: asked } = answer;
     const reply = excerptOf(body);
     const message = `${this.receiver} responded with status ${status}${isSuccess(answer) ? ' and an unexpected body' : ''}`;
     // The OpenTelemetry collector reports an oversized body as 400, with Go's error text.
     if (status === 413 || (status === 400 && reply.includes('request body too large')))
       return new TooLargeError(message, reply);
-    if (isAboutEvents) return new InvalidEventsError(message, reply);
+    // Released callers pass a function of the status. A status does not prove that events are invalid, so they are kept.
+    if (isAboutEvents === true) return new InvalidEventsError(message, reply);
     const isMisconfigured = [401, 403, 404, 405, 407].includes(status) || (status >= 300 && status < 400);
     const pauseMs = asked ?? (isMisconfigured ? misconfiguredPauseMs : undefined);
     return new OutputError(message, {

@@ -24,6 +24,8 @@ export interface DeviceView {
   classOf(resource: string): string | undefined;
   readonly usage: UsageView;
   readonly rules: TaintRules;
+  /** @deprecated Use `usage`. */
+  isTaken(id: string): boolean;
 }
 
 /**
@@ -64,6 +66,7 @@ export function listedDevices({ claims, classes, slices, rules }: ListedDevices)
     on: (node) => pools.on(node),
     classOf: (resource) => byResource.get(resource),
     usage,
+    isTaken: (id) => usage.isUsed(id),
     rules: new TaintRules(rules),
   };
 }

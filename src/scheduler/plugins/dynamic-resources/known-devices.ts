@@ -86,6 +86,11 @@ export class KnownDevices implements DeviceView {
     this.#changed = changed;
   }
 
+  /** @deprecated Use {@link usage}. */
+  isTaken(id: string): boolean {
+    return this.usage.isUsed(id);
+  }
+
   /** Starts the informers, unless they are running. */
   follow(): void {
     if (this.#informers) return;
