@@ -24,6 +24,7 @@ const checks: [name: string, command: string, args: string[]][] = [
 const releases = ['faf274d', '8b724f9', '21eb6bf'];
 const cache = join(root, 'node_modules/.cache');
 mkdirSync(cache, { recursive: true });
+const available: string[] = [];
 for (const release of releases) {
   const name = `contracts of release ${release} (buf breaking)`;
   const archive = join(cache, `contracts-${release}.tar`);
@@ -34,7 +35,10 @@ for (const release of releases) {
   }
   checks.push([name, bin('buf'), ['breaking', '--against', archive]]);
   checks.push([`exports of release ${release}`, process.execPath, ['tools/check-released-exports.ts', release]]);
+  available.push(release);
 }
+if (available.length > 0)
+  checks.push(['signatures of all releases', process.execPath, ['tools/check-released-signatures.ts', ...available]]);
 
 /** The tools' launchers find `node` on PATH. It must be this Node.js, not an older system one. */
 const env = { ...process.env, PATH: `${dirname(process.execPath)}:${process.env.PATH}` };
