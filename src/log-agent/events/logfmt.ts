@@ -71,8 +71,8 @@ function quoted(text: string, start: number): Value | undefined {
 }
 
 /**
- * @deprecated Use {@link readLogfmt}. This result also has each field as a property that is not enumerable, with its last
- * value, or `true` for a word without one. Fields named `fields` or `rest` are only in `fields`.
+ * @deprecated Use {@link readLogfmt}. This result also has each field as a property that is not enumerable, with its
+ * last value, or `true` for a word without one. Fields named `fields` or `rest` are only in `fields`.
  */
 export function parseLogfmt(line: string): (Logfmt & Record<string, string | boolean>) | undefined {
   const parsed = readLogfmt(line);

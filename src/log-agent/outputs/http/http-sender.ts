@@ -87,7 +87,7 @@ export class HttpSender {
     // The OpenTelemetry collector reports an oversized body as 400, with Go's error text.
     if (status === 413 || (status === 400 && reply.includes('request body too large')))
       return new TooLargeError(message, reply);
-    // Released callers pass a function of the status. A status does not prove that events are invalid, so they are kept.
+    // Released callers pass a function of the status. A status alone is no reason to drop events.
     if (isAboutEvents === true) return new InvalidEventsError(message, reply);
     const isMisconfigured = [401, 403, 404, 405, 407].includes(status) || (status >= 300 && status < 400);
     const pauseMs = asked ?? (isMisconfigured ? misconfiguredPauseMs : undefined);
