@@ -70,6 +70,8 @@ if (import.meta.main) {
   const root = resolve(import.meta.dirname, '..');
   const commits = process.argv.slice(2);
   if (commits.length === 0) throw new Error('name the released commits to compare with');
+  // The compiler is a Go program. With fewer garbage collections, it needs much less CPU time and about 1.5 GiB.
+  process.env.GOGC ??= '400';
   const accepted: Accepted = JSON.parse(readFileSync(join(root, acceptedFile), 'utf8'));
   const releases = new Map(commits.map((commit) => [commit, readRelease(commit)]));
   const found = compareSignatures(releases, root, (release) => installedTypesOf(accepted, release));
