@@ -8,6 +8,9 @@ import type { EncryptionStatus } from '../network/wireguard/status.ts';
 export interface Finding {
   readonly check:
     | 'members'
+    | 'cluster'
+    | 'nodes'
+    | 'addons'
     | 'store'
     | 'disk'
     | 'ports'

@@ -37,6 +37,10 @@ export interface MasterStatus {
    * `warnings`.
    */
   readonly spaceWarning?: string;
+  /** Whether the store refuses creates. */
+  readonly isStoreFull?: boolean;
+  /** Why no exported keys file is known to open the state backups. It also appears in `warnings`. */
+  readonly keysWarning?: string;
   /** The known problems of replicas, by member ID. */
   readonly problems: Readonly<Record<string, string>>;
   readonly peers: readonly { readonly id: number; readonly matchIndex: number; readonly active: boolean }[];

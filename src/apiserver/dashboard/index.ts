@@ -10,6 +10,7 @@
  *   POST   /ui/issuers   {issuer}: returns the {location} to which the browser must navigate
  *   GET    /ui/objects?name=TEXT   {objects, complete}: objects of any kind, by part of their name
  *   GET    /ui/glance?namespace=NAME   {nodes, nodeCount, pods}: the fullest nodes, and unhealthy pods
+ *   GET    /ui/problems?namespace=NAME   {problems}: the cluster's problems, as far as the caller may see them
  *   POST   /ui/reach     {lines, reaches}: whether a pod can reach a Service
  */
 
@@ -21,7 +22,7 @@ import type { Exchange } from '../http/exchange.ts';
 import { isFromLocalProxy } from '../http/local-proxy.ts';
 import { readBody } from '../http/read-body.ts';
 import type { ResourceApi } from '../resource-api.ts';
-import { identities, type UserInfo } from '../types.ts';
+import { identities, type RequestContext, type UserInfo } from '../types.ts';
 import { findObjects } from './find-objects.ts';
 import { type FirstView, FirstViews, isOpened, type Serve } from './first-view.ts';
 import type { Glances } from './glance.ts';
@@ -60,6 +61,8 @@ export interface DashboardOptions {
   /** Absent if OIDC sign-in is not configured. */
   readonly oidc?: OidcSignIn | undefined;
   readonly glances?: Pick<Glances, 'read'> | undefined;
+  /** Returns the problems that the user may see, in one namespace or, if it is empty, in all. */
+  readonly problems?: ((context: RequestContext, namespace: string) => Promise<readonly object[]>) | undefined;
   /**
    * Runs with the permissions of `user`.
    *
@@ -112,6 +115,8 @@ export class Dashboard {
         return this.#find(exchange, await identify());
       case 'GET glance':
         return this.#glance(exchange, await identify());
+      case 'GET problems':
+        return this.#listProblems(exchange, await identify());
       case 'POST reach':
         return this.#explain(exchange, await identify());
       case 'POST issuers':
@@ -171,6 +176,14 @@ export class Dashboard {
     const { glances } = this.#options;
     const context = { user, signal: exchange.signal };
     await exchange.sendJson(200, (await glances?.read(context, exchange.query.get('namespace') ?? '')) ?? {});
+  }
+
+  async #listProblems(exchange: Exchange, { user }: Caller): Promise<void> {
+    requireSignedIn(user);
+    const { problems } = this.#options;
+    if (!problems) throw new ApiError('NotFound', 'this server runs no health checks');
+    const namespace = exchange.query.get('namespace') ?? '';
+    await exchange.sendJson(200, { problems: await problems({ user, signal: exchange.signal }, namespace) });
   }
 
   async #explain(exchange: Exchange, { user }: Caller): Promise<void> {

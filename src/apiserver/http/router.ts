@@ -206,7 +206,8 @@ export class Router {
   }
 }
 
-function sendMetrics(exchange: Exchange): Promise<void> {
+async function sendMetrics(exchange: Exchange): Promise<void> {
+  await metrics.refresh();
   const [wanted] = parseAccept(exchange.header('accept'));
   return wanted?.type === 'application/vnd.google.protobuf' && wanted.parameters.encoding === 'delimited'
     ? exchange.send(200, protobufContentType, Buffer.from(metrics.protobuf()))

@@ -48,18 +48,10 @@ export interface VolumeBackupHealth {
 /** Returns undefined if volume backups are off. Pure. */
 export function healthOf({ policy, backups }: BackupObjects, nowMs: number): VolumeBackupHealth | undefined {
   if (!policy || policy.spec.suspend) return undefined;
-  const problems = backups.flatMap((backup) => {
-    const { problem, verifyProblem, lastSuccessAt = 'never' } = backup.status ?? {};
-    const faults = [
-      ...(isStale(backup, nowMs) ? [`is stale (last success: ${lastSuccessAt})`] : []),
-      ...(problem === undefined ? [] : [`failed: ${problem}`]),
-      ...(verifyProblem === undefined ? [] : [`failed its trial restore: ${verifyProblem}`]),
-    ];
-    return faults.length === 0 ? [] : [`backup of claim ${keyOf(backup)} ${faults.join(' and ')}`];
-  });
-  problems.unshift(
-    ...repositoryProblems(policy, backups, nowMs).map((problem) => `volume backup repository: ${problem}`),
-  );
+  const problems = [
+    ...policyProblems(policy, backups, nowMs),
+    ...backups.flatMap((backup) => claimProblem(backup, nowMs) ?? []),
+  ];
   const here = backups.filter((backup) => isInRepository(backup, policy));
   const verifiedAt = here.flatMap(({ status }) => status?.verifiedAt ?? []).sort();
   const notes = [
@@ -76,6 +68,21 @@ export function healthOf({ policy, backups }: BackupObjects, nowMs: number): Vol
     ...{ checkedAt: policy.status?.checkedAt, verifiedAt: verifiedAt.at(-1) },
     ...(notes.length > 0 && { notes }),
   };
+}
+
+/** Describes why the backup of a claim is stale or has failed. Returns undefined if it is in order. */
+export function claimProblem(backup: VolumeBackup, nowMs: number): string | undefined {
+  const { problem, verifyProblem, lastSuccessAt = 'never' } = backup.status ?? {};
+  const faults = [
+    ...(isStale(backup, nowMs) ? [`is stale (last success: ${lastSuccessAt})`] : []),
+    ...(problem === undefined ? [] : [`failed: ${problem}`]),
+    ...(verifyProblem === undefined ? [] : [`failed its trial restore: ${verifyProblem}`]),
+  ];
+  return faults.length === 0 ? undefined : `backup of claim ${keyOf(backup)} ${faults.join(' and ')}`;
+}
+
+export function policyProblems(policy: VolumeBackupPolicy, backups: readonly VolumeBackup[], nowMs: number): string[] {
+  return repositoryProblems(policy, backups, nowMs).map((problem) => `volume backup repository: ${problem}`);
 }
 
 /**

@@ -5,6 +5,8 @@
 import { writeFile } from 'node:fs/promises';
 import { diagnose } from '../../doctor/diagnose.ts';
 import { findingsOf, renderFinding } from '../../doctor/findings.ts';
+import { furtherWarnings } from '../../doctor/listed-problems.ts';
+import { boundedList } from '../../health/problem.ts';
 import { CliError } from '../cli-error.ts';
 import { createBundle, type LocalMember } from '../doctor/bundle.ts';
 import { Survey } from '../doctor/survey.ts';
@@ -26,9 +28,11 @@ export async function doctor(options: DoctorOptions): Promise<void> {
     throw new CliError(`--output ${output}: expected json`, { exitCode: 2 });
   const survey = new Survey();
   const members = await examine(survey, options);
-  const findings = [...survey.findings, ...diagnose(survey.reports)];
+  const { reports, problems } = survey;
+  const findings = [...survey.findings, ...diagnose(reports)];
+  findings.push(...furtherWarnings(problems, findings, reports));
   const text = output
-    ? JSON.stringify({ findings, reports: survey.reports }, undefined, 2)
+    ? JSON.stringify({ findings, reports, problems: boundedList(problems) }, undefined, 2)
     : findings.map(renderFinding).join('\n');
   process.stdout.write(`${text}\n`);
   if (findings.some(({ severity }) => severity === 'failure')) process.exitCode = 1;

@@ -3,14 +3,18 @@
  * reported in the output and does not fail the command.
  */
 import type { VolumeBackupHealth } from '../../backup/volumes/health.ts';
+import { boundedList, type Problem } from '../../health/problem.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { dashboardAddress } from '../dashboard/address.ts';
+import { type Responses, sourcesOf } from '../health/observations.ts';
+import { statusLines } from '../health/status-lines.ts';
 import { runningProcess } from '../host/pid-file.ts';
 import { leaderOf, type MasterStatus, MasterStatusClient } from '../local-cluster/components/master-status.ts';
 import type { DirOption } from '../local-cluster/open-cluster.ts';
 import type { ClusterPaths } from '../local-cluster/paths.ts';
 import { type Cluster, endpoint, type Member, type MemberKind, membersOfKind } from '../local-cluster/topology.ts';
-import { reachCluster } from '../reach/index.ts';
+import { mastersOf } from '../reach/folder-cluster.ts';
+import { type ReachedCluster, reachCluster } from '../reach/index.ts';
 import { warningsOf } from '../reach/master-warnings.ts';
 import { type RegistryLogin, registryLogin } from '../reach/registry-access.ts';
 import { renderTable } from '../render-table.ts';
@@ -70,16 +74,28 @@ export interface ClusterStatus {
   /** Absent when volume backups are off, there is no leader, or their state cannot be read. */
   readonly volumeBackups?: VolumeBackupHealth;
   readonly members: readonly MemberStatus[];
+  /** The cluster's problems, including those that other fields show. Present only in the JSON output. */
+  readonly problems?: readonly Problem[];
+}
+
+/** A status, and the responses that it was built from. */
+export interface Inspection extends Responses {
+  readonly status: ClusterStatus;
 }
 
 export async function clusterStatus(cluster: Cluster, paths: ClusterPaths): Promise<ClusterStatus> {
+  return (await inspectLocal(cluster, paths)).status;
+}
+
+async function inspectLocal(cluster: Cluster, paths: ClusterPaths): Promise<Inspection> {
   const client = new MasterStatusClient(cluster, paths);
   try {
     const masters = await client.askAll();
     const leader = leaderOf(masters.values());
     const members = cluster.members.map((member) => memberStatus(member, paths, masters.get(member.name), leader));
     const etcd = etcdAccess(cluster, paths);
-    return { id: cluster.id, dir: paths.dir, kubeconfig: paths.kubeconfig, ...(etcd && { etcd }), members };
+    const status = { id: cluster.id, dir: paths.dir, kubeconfig: paths.kubeconfig, ...(etcd && { etcd }), members };
+    return { status, masters: mastersOf(cluster), statuses: masters };
   } finally {
     client.close();
   }
@@ -124,20 +140,34 @@ function memberStatus(
 
 export async function status(options: DirOption & { output?: string | undefined }): Promise<void> {
   const reached = reachCluster(options);
-  const found =
+  const { status: found, ...responses } =
     reached.kind === 'folder'
-      ? await clusterStatus(reached.cluster, reached.paths)
-      : await (await import('../reach/remote-status.ts')).remoteStatus(reached);
+      ? await inspectLocal(reached.cluster, reached.paths)
+      : await (await import('../reach/remote-status.ts')).inspectRemote(reached);
   const ui = dashboardAddress(found.kubeconfig);
-  const volumeBackups = found.members.some(({ leader }) => leader) && (await readBackupHealth(reached));
+  const [volumeBackups, problems] = await Promise.all([
+    found.members.some(({ leader }) => leader) && readBackupHealth(reached),
+    findProblems(reached, responses),
+  ]);
   const result = { ...found, ...(ui && { ui }), ...(volumeBackups && { volumeBackups }) };
-  if (options.output !== 'json') return void process.stdout.write(renderStatus(result));
+  if (options.output !== 'json') {
+    const lines = statusLines(problems, result);
+    process.stdout.write(renderStatus(result, lines.problems));
+    process.stderr.write(lines.unchecked);
+    return;
+  }
   const registry = await registryLogin(found.kubeconfig, reached.pkiDir);
-  const whole: ClusterStatus = { ...result, ...(registry && { registry }) };
+  const whole: ClusterStatus = { ...result, ...(registry && { registry }), problems: boundedList(problems) };
   process.stdout.write(`${JSON.stringify(whole, undefined, 2)}\n`);
 }
 
-export function renderStatus(result: ClusterStatus): string {
+async function findProblems(reached: ReachedCluster, responses: Responses): Promise<Problem[]> {
+  const sources = await sourcesOf(reached, responses);
+  return sources.problems().finally(() => sources.close());
+}
+
+/** `furtherProblems` is the text for the problems that `result` does not show. */
+export function renderStatus(result: ClusterStatus, furtherProblems = ''): string {
   // Only a local cluster shows PIDs, since those of other hosts are of no use here.
   const pids = result.dir !== undefined;
   const rows = result.members.map((member) => [
@@ -157,7 +187,7 @@ export function renderStatus(result: ClusterStatus): string {
   const problems = result.members.flatMap(({ name, problem, warnings = [] }) =>
     [problem, ...warnings].flatMap((text) => (text ? [`${name}: ${text}\n`] : [])),
   );
-  return `${renderTable([header, ...rows])}${problems.join('')}${renderBackupHealth(result.volumeBackups)}\nkubeconfig: ${result.kubeconfig}\n${result.ui ? apiLines(result.ui) : ''}${result.etcd ? etcdLine(result.etcd) : ''}`;
+  return `${renderTable([header, ...rows])}${problems.join('')}${furtherProblems}${renderBackupHealth(result.volumeBackups)}\nkubeconfig: ${result.kubeconfig}\n${result.ui ? apiLines(result.ui) : ''}${result.etcd ? etcdLine(result.etcd) : ''}`;
 }
 
 /** Describes the dashboard and the registry, which share the API's address. */

@@ -6,15 +6,18 @@ import type { Node } from '../../api/generated/types/core-v1.ts';
 import { ApiError } from '../../api/status.ts';
 import { HttpsTransport } from '../../client/https-transport.ts';
 import type { ClusterAccess } from '../../client/kubeconfig.ts';
+import { checkVolumeBackups } from '../../doctor/checks/volume-backups.ts';
 import { findingsOf, label } from '../../doctor/findings.ts';
 import { createInspector, type Host, measurementTimeoutMs } from '../../doctor/inspect-host.ts';
+import { memberFailures } from '../../doctor/listed-problems.ts';
 import type { Finding, HostReport, Member, TimedReport } from '../../doctor/types.ts';
+import { observeVolumeBackups } from '../../health/checks/volume-backups.ts';
+import type { Problem } from '../../health/problem.ts';
 import { type Neighbour, neighbourOf } from '../../network/neighbours.ts';
 import { at } from '../../server/join/machine-ports.ts';
-import { spaceRemedy } from '../../server/space/describe-space.ts';
+import { sourcesOf } from '../health/observations.ts';
 import type { ReachedCluster, ReachedMaster } from '../reach/index.ts';
 import type { MasterStatus } from '../reach/master-questions.ts';
-import { examineVolumeBackups } from './volume-backups.ts';
 
 const { ok, warning, failure } = findingsOf('members');
 const readTimeoutMs = 8_000;
@@ -27,27 +30,35 @@ export class Survey {
   /** The masters that responded. */
   readonly masters: { readonly name: string; readonly status: MasterStatus; readonly access: ClusterAccess }[] = [];
   nodes: readonly Node[] = [];
+  problems: readonly Problem[] = [];
 
   async askCluster(cluster: ReachedCluster): Promise<void> {
-    await Promise.all((await cluster.masters()).map((master) => this.#askMaster(cluster, master)));
+    const masters = await cluster.masters();
+    await Promise.all(masters.map((master) => this.#askMaster(cluster, master)));
     this.masters.sort((a, b) => (b.status.appliedIndex ?? 0) - (a.status.appliedIndex ?? 0));
     const hasLeader = this.masters.some(({ status }) => status.leaderId);
-    if (!hasLeader)
-      this.findings.push(
-        failure(
-          'no master that answers knows a leader',
-          'Start or reconnect a majority of the masters. Only if they are lost for good, see "trimast recover --help"',
-        ),
-      );
+    const volumeBackups = await this.#listProblems(cluster, masters);
+    this.findings.push(...memberFailures(this.problems));
     const api = cluster.kind === 'kubeconfig' ? await cluster.api() : this.masters[0]?.access;
     if (api) await this.#askNodes(api, hasLeader);
     this.reports.sort((a, b) => label(a).localeCompare(label(b)));
     if (this.findings.length === 0)
       this.findings.push(ok(`there is a leader, and ${this.reports.length} members reported`));
-    for (const { name, status } of this.masters)
-      if (status.spaceWarning)
-        this.findings.push(findingsOf('store').warning(`master ${name}: ${status.spaceWarning}`, spaceRemedy));
-    if (api) this.findings.push(...(await examineVolumeBackups(api)));
+    this.findings.push(...volumeBackups);
+  }
+
+  /** Fills {@link problems}, and returns the findings about volume backups. */
+  async #listProblems(cluster: ReachedCluster, masters: readonly ReachedMaster[]): Promise<Finding[]> {
+    const statuses = new Map(this.masters.map(({ name, status }) => [name, status]));
+    const sources = await sourcesOf(cluster, { masters, statuses });
+    try {
+      this.problems = await sources.problems();
+      // A failed read is among the problems.
+      const objects = await observeVolumeBackups(sources, ['backups', 'claims']).catch(() => undefined);
+      return objects ? checkVolumeBackups(objects, Date.now()) : [];
+    } finally {
+      sources.close();
+    }
   }
 
   /** Inspects the host in this process, unless the member has already reported. */
@@ -61,10 +72,6 @@ export class Survey {
     try {
       const status = await getJson<MasterStatus>(access, '/debug/status');
       this.masters.push({ name, status, access });
-      if (status.problem !== undefined)
-        this.findings.push(
-          failure(`${label(member)}: ${status.problem}`, 'See "trimast status" and the findings below'),
-        );
       await this.#add(member, () => getJson(access, '/debug/doctor', reportTimeoutMs));
     } catch (error) {
       this.findings.push(noReport(member, error));

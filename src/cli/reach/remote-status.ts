@@ -6,12 +6,16 @@ import { resources } from '../../api/types.ts';
 import { HttpClient } from '../../client/http-client.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { splitAddress } from '../../server/load-config.ts';
-import type { ClusterStatus, EtcdAccess, MemberStatus } from '../commands/status.ts';
+import type { ClusterStatus, EtcdAccess, Inspection, MemberStatus } from '../commands/status.ts';
 import { answerTimeoutMs, leaderOf, MasterQuestions, type MasterStatus } from './master-questions.ts';
 import { warningsOf } from './master-warnings.ts';
 import type { MachineCluster, ReachedMaster, RemoteCluster } from './reached-cluster.ts';
 
 export async function remoteStatus(reached: MachineCluster | RemoteCluster): Promise<ClusterStatus> {
+  return (await inspectRemote(reached)).status;
+}
+
+export async function inspectRemote(reached: MachineCluster | RemoteCluster): Promise<Inspection> {
   const masters = await reached.masters();
   const questions = new MasterQuestions(masters, reached.identity);
   try {
@@ -23,14 +27,15 @@ export async function remoteStatus(reached: MachineCluster | RemoteCluster): Pro
       describeMaster(master, answers.get(master.name), leader, questions.failures.get(master.name)),
     );
     const answering = masters.find(({ name }) => answers.get(name)?.leaderId);
-    const nodes = answering ? await listNodes(answering, reached) : [];
+    const nodes = answering && (await listNodes(answering, reached));
     const etcd = reached.kind === 'machine' ? etcdAccess(masters, reached) : undefined;
-    return {
+    const status = {
       ...(reached.kind === 'machine' && { id: reached.config.clusterId }),
       kubeconfig: reached.kubeconfig,
       ...(etcd && { etcd }),
-      members: [...rows, ...nodes],
+      members: [...rows, ...(nodes ?? []).map(describeNode)],
     };
+    return { status, masters, statuses: answers, nodes };
   } finally {
     questions.close();
   }
@@ -76,15 +81,15 @@ export function describeMaster(
 async function listNodes(
   master: ReachedMaster,
   { identity }: Pick<RemoteCluster, 'identity'>,
-): Promise<MemberStatus[]> {
+): Promise<readonly Node[] | undefined> {
   const client = new HttpClient({ ...identity, server: `https://${master.apiAddress}`, namespace: 'default' });
   try {
     const signal = AbortSignal.timeout(2 * answerTimeoutMs);
     const { items } = await client.list<Node>(resources.nodes, { resourceVersion: '0', signal });
-    return items.map(describeNode);
+    return items;
   } catch {
     // If the request fails, for example because the master has just stopped, the status lists only the masters.
-    return [];
+    return undefined;
   } finally {
     client.close();
   }

@@ -6,6 +6,7 @@ export const textContentType = 'text/plain; version=0.0.4; charset=utf-8';
 
 export class MetricsRegistry {
   readonly #metrics = new Map<string, Metric>();
+  readonly #refreshers = new Map<string, () => Promise<void>>();
 
   counter(described: Described): Counter {
     return this.#keep(new Counter(described));
@@ -32,6 +33,19 @@ export class MetricsRegistry {
     const metric = this.#keep(new Sampled(described, read));
     const remove = () => this.#metrics.get(metric.name) === metric && this.#metrics.delete(metric.name);
     signal?.addEventListener('abort', remove, { once: true });
+  }
+
+  /**
+   * Registers a step of {@link refresh}, for a sampled metric whose values take asynchronous work. The step must limit
+   * its own duration and never reject. A later step with the same name replaces it.
+   */
+  beforeScrape(name: string, refresh: () => Promise<void>): void {
+    this.#refreshers.set(name, refresh);
+  }
+
+  /** Call this before rendering the metrics for a scrape. */
+  async refresh(): Promise<void> {
+    await Promise.all([...this.#refreshers.values()].map((refresh) => refresh()));
   }
 
   #keep<T extends Metric>(metric: T): T {

@@ -18,12 +18,22 @@ export async function expectedMembers(
   nowMs: number,
 ): Promise<string[]> {
   const { items } = await client.list<Node>(resources.nodes, { headSuffices: () => true });
+  const nodeNames = items.map(({ metadata }) => metadata!.name!);
+  return expectedNames(nodeNames, directory, records, nowMs);
+}
+
+export function expectedNames(
+  nodeNames: readonly string[],
+  directory: Pick<MemberDirectory, 'list'>,
+  records: readonly CertificateRecord[],
+  nowMs: number,
+): string[] {
   const balancers = records.filter(
     ({ kind, reportedMs }) => kind === 'load-balancer' && nowMs - reportedMs < balancerForgottenMs,
   );
   return [
     ...directory.list().map(({ name }) => masterPrefix + name),
-    ...items.map(({ metadata }) => identities.nodeUserPrefix + metadata!.name!),
+    ...nodeNames.map((name) => identities.nodeUserPrefix + name),
     ...balancers.map(({ name }) => name),
   ];
 }

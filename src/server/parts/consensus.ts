@@ -39,6 +39,7 @@ export interface Consensus extends Part {
   readonly lifelinePort: number | undefined;
   /** Once the store is nearly full, returns a warning that says what fills it. */
   spaceWarning?(): string | undefined;
+  isStoreFull?(): boolean;
   /** Whether the cluster has voters other than this master. */
   hasOtherVoters(): boolean;
 }
@@ -141,6 +142,7 @@ export async function startConsensus(
     startLeaseKeeper,
     lifelinePort: lifeline?.port,
     spaceWarning: () => space.warning(store.usage()),
+    isStoreFull: () => space.isFull(store.usage()),
     hasOtherVoters: () => raft.members().some(({ learner, id }) => !learner && id !== config.memberId),
     // Downgrades the log layout on shutdown unless the cluster has reached the level of the new layout, because the
     // next start may run an earlier version.

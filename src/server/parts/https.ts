@@ -44,6 +44,8 @@ import { SigningAuthority } from '../certificates/signing-authority.ts';
 import { servingMembers } from '../cluster/member-directory.ts';
 import { describeControlPlane } from '../control-plane.ts';
 import { explainReach } from '../explain-reach.ts';
+import { masterSources } from '../health/master-sources.ts';
+import { ProblemList } from '../health/problem-list.ts';
 import { createJoinService } from '../join/join-service.ts';
 import { LeadershipHistory } from '../leadership-history.ts';
 import { listenBeside, listeningAt } from '../listening.ts';
@@ -81,7 +83,7 @@ export interface Https extends Part {
 
 export async function startHttps(
   { config, settings, self, logger, ending }: MasterContext,
-  { store, raft, lifelinePort, spaceWarning }: Consensus,
+  { store, raft, lifelinePort, spaceWarning, isStoreFull }: Consensus,
   { objects, encryption }: ReadableStore,
   certificates: Certificates,
   { hashWatch, progress, leader, nextEpoch, directory, registry, membership, revocations, level }: Members,
@@ -148,6 +150,8 @@ export async function startHttps(
         (text) => text !== undefined,
       ),
       ...(space && { spaceWarning: space }),
+      ...(isStoreFull && { isStoreFull: isStoreFull() }),
+      ...(keysWarning && { keysWarning }),
       wrappingKeyIds: encryption.wrappingKeyIds(),
       stateBytes: store.usage().bytes,
       leaders: leaders.read(),
@@ -155,6 +159,9 @@ export async function startHttps(
     };
   };
   const hear = hearMasters(debugStatus, (member) => askStatus(config, member), systemClock);
+  const sources = masterSources({ store, objects, directory, caFile: config.tls.caFile, hear });
+  const problems = new ProblemList({ api, sources, clock: systemClock });
+  problems.addMetrics(metrics);
   const seal = new Seal(privateKey);
   const sessions = new Sessions(seal, store, systemClock);
   const images = createRegistry(
@@ -191,6 +198,7 @@ export async function startHttps(
     dashboard: new Dashboard({
       ...{ api, store, sessions, pages: readPages(), oidc, logger },
       glances: new Glances({ api, client, pods: () => known.pods(), usage: (nodes) => usage.usageOf(nodes) }),
+      problems: (context, namespace) => problems.readAs(context, namespace),
       explainReach: (user, question) => explainReach(clientFor(user), question),
     }),
     registry: images,

@@ -67,10 +67,17 @@ export class SpaceLimit {
    * has no alarm.
    */
   warning(usage: StoreUsage): string | undefined {
-    const load = Math.max(this.memoryLoad(usage), usage.bytes / usage.quotaBytes);
-    if (load < warningLoad && !usage.alarm) return undefined;
-    const state = load >= 1 || usage.alarm ? 'store full, so creates are refused' : 'store nearly full';
+    if (this.#load(usage) < warningLoad && !usage.alarm) return undefined;
+    const state = this.isFull(usage) ? 'store full, so creates are refused' : 'store nearly full';
     return `${state}: ${this.#describe(usage)}`;
+  }
+
+  isFull(usage: StoreUsage): boolean {
+    return this.#load(usage) >= 1 || Boolean(usage.alarm);
+  }
+
+  #load(usage: StoreUsage): number {
+    return Math.max(this.memoryLoad(usage), usage.bytes / usage.quotaBytes);
   }
 
   #describe(usage: StoreUsage): string {

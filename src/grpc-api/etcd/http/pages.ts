@@ -44,6 +44,7 @@ export async function pageOf(
       return { status: 200, contentType: json, text };
     }
     case '/metrics':
+      await metrics.refresh();
       return { status: 200, contentType: textContentType, text: metrics.text() + (await etcdMetrics(store, raft)) };
     default:
       return undefined;

@@ -1,0 +1,31 @@
+/** Turns what a command has learned from the masters into the input of the health checks. */
+import type { TypedObject } from '../../api/types.ts';
+import type { ClusterAccess } from '../../client/kubeconfig.ts';
+import type { ReachedCluster, ReachedMaster } from '../reach/index.ts';
+import { leaderOf, type MasterStatus } from '../reach/master-questions.ts';
+import { ApiSources } from './api-sources.ts';
+
+export interface Responses {
+  readonly masters: readonly ReachedMaster[];
+  /** The status of each master that responded, by name. */
+  readonly statuses: ReadonlyMap<string, MasterStatus>;
+  /** The nodes, if the command has listed them. */
+  readonly nodes?: readonly TypedObject[] | undefined;
+}
+
+/** The caller must close the result. */
+export async function sourcesOf(cluster: ReachedCluster, responses: Responses): Promise<ApiSources> {
+  const { masters, statuses, nodes } = responses;
+  const observed = masters.map(({ id, name }) => ({ id, name, status: statuses.get(name) }));
+  return new ApiSources({ masters: observed, access: await freshestReplica(cluster, responses), nodes });
+}
+
+/** Avoids the load balancer where possible, because it passes no requests without a quorum. */
+async function freshestReplica(cluster: ReachedCluster, responses: Responses): Promise<ClusterAccess | undefined> {
+  const statuses = [...responses.statuses.values()];
+  const best = leaderOf(statuses) ?? statuses.sort((a, b) => (b.appliedIndex ?? 0) - (a.appliedIndex ?? 0))[0];
+  const master = responses.masters.find(({ name }) => responses.statuses.get(name) === best);
+  if (best && master) return { ...cluster.identity, server: `https://${master.apiAddress}`, namespace: 'default' };
+  // The masters' own addresses may be private to their network.
+  return cluster.kind === 'kubeconfig' ? cluster.api() : undefined;
+}
