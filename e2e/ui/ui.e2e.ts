@@ -1,12 +1,15 @@
 /**
  * Tests the dashboard in a real browser: sign-in, lists during a master failure, access restrictions and HTML escaping.
  */
+import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
 import type { Route } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { barriers, barriersEverywhere, keepPicture, openBrowser, signIn } from '../support/browser.ts';
 import { Cluster } from '../support/cluster.ts';
+import { expectProblem } from '../support/problems.ts';
 
 const cluster = new Cluster();
 let browser: Awaited<ReturnType<typeof openBrowser>>;
@@ -76,6 +79,21 @@ test('the masters page reports a failover, and shows the killed master as unreac
   await cluster.must('up');
   await expect.poll(() => master(before).textContent()).toContain('follower');
   await expect.poll(() => page.getByText('up to date').count()).toBe(3);
+  await page.context().close();
+});
+
+test('a failed add-on appears in status, doctor, the metric and the overview until it is corrected', async () => {
+  const page = await signedIn();
+  const file = join(cluster.dir, 'settings.json');
+  const enableWith = (data: object) => {
+    writeFileSync(file, JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'settings' }, data }));
+    return cluster.must('addon', 'enable', 'settings', '-f', file, '--no-wait');
+  };
+  const failed = { kind: 'addon-failed', text: 'add-on settings has failed' };
+  await enableWith({ 'not a key': 'a' });
+  await expectProblem(cluster, page, failed, true);
+  await enableWith({ key: 'a' });
+  await expectProblem(cluster, page, failed, false);
   await page.context().close();
 });
 

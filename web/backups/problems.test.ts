@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { adviseOnBackups, adviseOnVolume, policyProblem } from './problems.ts';
+import { adviseOnBackups, adviseOnVolume } from './problems.ts';
 
 const nowMs = Date.UTC(2026, 0, 30);
 const at = (hours: number) => new Date(nowMs + hours * 3_600_000).toISOString();
@@ -23,10 +23,4 @@ test('a volume backup is shown as a problem after a failure or once it is stale'
   expect(say({ staleAt: at(1) }).tone).toBe('busy');
   expect(say({ lastSuccessAt: at(-30), staleAt: at(-1) })).toMatchObject({ tone: 'bad', text: 'Backup is stale' });
   expect(say({ problem: 'denied', staleAt: at(1) })).toMatchObject({ tone: 'bad', text: 'Backup failed: denied' });
-});
-
-test('no problem is shown for a suspended backup policy', () => {
-  const status = { problem: 'wrong password' };
-  expect(policyProblem({ metadata, status })).toContain('wrong password');
-  expect(policyProblem({ metadata, status, spec: { suspend: true } })).toBeUndefined();
 });

@@ -15,19 +15,7 @@ export interface VolumeBackup {
   };
 }
 
-export interface VolumeBackupPolicy {
-  readonly metadata: Metadata;
-  readonly spec?: { readonly suspend?: boolean };
-  readonly status?: {
-    readonly problem?: string;
-    readonly damage?: string;
-    readonly cluster?: string;
-    readonly owner?: string;
-  };
-}
-
 export const backupKind = 'volumebackups.backup.trimast.io';
-export const policyKind = 'volumebackuppolicies.backup.trimast.io';
 
 /** A backup that is due may take this long before it counts as overdue. */
 const graceMs = 15 * 60_000;
@@ -66,12 +54,4 @@ export function adviseOnVolume({ status = {} }: VolumeBackup, nowMs: number): Ad
   if (verifyProblem) return { tone: 'bad', text: `Trial restore failed: ${verifyProblem}`, todo: last };
   if (staleAt && Date.parse(staleAt) < nowMs) return { tone: 'bad', text: 'Backup is stale', todo: last };
   return { tone: lastSuccessAt ? 'good' : 'busy', text: last };
-}
-
-export function policyProblem({ spec, status }: VolumeBackupPolicy): string | undefined {
-  if (spec?.suspend || !status) return undefined;
-  if (status.problem) return `Backup repository error: ${status.problem}`;
-  if (status.owner !== undefined && status.owner !== status.cluster)
-    return 'Backup repository belongs to another cluster, so no backups are taken. See “trimast status”.';
-  return status.damage ? `Backup repository is damaged: ${status.damage}` : undefined;
 }

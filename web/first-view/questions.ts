@@ -5,11 +5,11 @@
 import { glancePath, mastersPath, maySeeMasters } from '../api/cluster.ts';
 import { type Discovery, discoveryAccept, discoveryPaths, learnKinds } from '../api/kinds.ts';
 import { learnNamespaces, mayListNamespaces, type Named, namespacesAccept, namespacesPath } from '../api/namespaces.ts';
+import { problemsPath } from '../api/problems.ts';
 import { forgetRights, learnRights, type RulesReview, rightsPath, rightsQuestion } from '../api/rights.ts';
 import { type Answers, keepSentAlong } from '../api/sent-along.ts';
 import { learnSession, type Session, sessionPath } from '../api/session.ts';
 import { tableAccept } from '../api/table.ts';
-import { backupPaths } from '../backups/use-backup-problems.ts';
 import { tablesOfTroubles } from '../parts/use-troubles.ts';
 import { parseRoute } from '../route.ts';
 
@@ -52,7 +52,7 @@ export function nextQuestions(address: string, answers: Answers): readonly Quest
     { key: namespacesPath, path: namespacesPath, accept: namespacesAccept },
     ...(maySeeMasters() ? [{ key: mastersPath, path: mastersPath }] : []),
     { key: glancePath(namespace), path: glancePath(namespace) },
-    ...backupPaths(namespace).map((path) => ({ key: path, path })),
+    { key: problemsPath(namespace), path: problemsPath(namespace) },
     ...tables.map((path) => ({ key: path, path, accept: tableAccept })),
   ];
   return shown.filter(({ key }) => !(key in answers));

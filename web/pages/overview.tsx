@@ -10,17 +10,17 @@ import {
   maySeeMasters,
   type SeenMasters,
 } from '../api/cluster.ts';
-import { kindById, kinds } from '../api/kinds.ts';
+import { kinds } from '../api/kinds.ts';
+import { findProblems, type ProblemList, problemsPath } from '../api/problems.ts';
 import { mayList } from '../api/rights.ts';
 import { seeSentAlong } from '../api/sent-along.ts';
-import { type ProblemRow, useBackupProblems } from '../backups/use-backup-problems.ts';
 import { Nodes } from '../cluster/node-room.tsx';
 import { connectionLost } from '../parts/table-state.tsx';
 import { usePolled } from '../parts/use-polled.ts';
 import { useTroubles } from '../parts/use-troubles.ts';
 import { formatRoute, route } from '../route.ts';
 import { masterState } from '../text/master-state.ts';
-import type { Trouble } from '../text/troubles.ts';
+import { type ProblemRow, problemRows, rowKey } from '../text/problem-rows.ts';
 
 /** The overview shows only this many nodes. The cluster page shows all that the server reports. */
 const mostNodes = 10;
@@ -68,17 +68,18 @@ function Place({ namespace, masters, areMastersKnown }: PlaceProps) {
 
 function Troubles({ namespace, glance }: { namespace: string; glance: Glance | undefined }) {
   const troubles = useTroubles(namespace, glance);
-  const backups = useBackupProblems(namespace);
-  const rows = [...backups.rows, ...(troubles ?? []).map(rowOf)];
+  const first = seeSentAlong<ProblemList>(problemsPath(namespace));
+  const listed = usePolled(() => findProblems(namespace), undefined, first).value;
+  const rows = problemRows(listed?.problems ?? [], troubles ?? [], kinds.value);
   if (rows.length > 0) {
     return (
       <section class="card">
         <h2>Problems</h2>
-        <ProblemList rows={rows} withNamespace={!namespace} />
+        <ProblemRows rows={rows} namespace={namespace} />
       </section>
     );
   }
-  const isKnown = troubles !== undefined && backups.isKnown;
+  const isKnown = troubles !== undefined && listed !== undefined;
   const healthy = glance?.nodes ? 'All nodes and workloads are ready.' : 'All workloads are ready.';
   return (
     <section class="card" aria-busy={!isKnown}>
@@ -88,22 +89,19 @@ function Troubles({ namespace, glance }: { namespace: string; glance: Glance | u
   );
 }
 
-function rowOf({ text, details, kind, namespace, name }: Trouble): ProblemRow {
-  const href = formatRoute({ page: 'object', kind, namespace, name });
-  return { label: kindById(kind)?.kind ?? '', name, namespace, href, text, details };
-}
-
-function ProblemList({ rows, withNamespace }: { rows: readonly ProblemRow[]; withNamespace: boolean }) {
+function ProblemRows({ rows, namespace }: { rows: readonly ProblemRow[]; namespace: string }) {
   return (
     <ul class="troubles">
-      {rows.map(({ label, name, namespace, href, text, details }) => (
-        <li key={href}>
-          <span class="muted">{label}</span>
-          <a href={href}>{name}</a>
-          {withNamespace && <span class="muted">{namespace}</span>}
+      {rows.map((row) => (
+        <li key={rowKey(row)}>
+          <span class="muted">{row.label}</span>
+          <a href={formatRoute(row.place ? { page: 'object', ...row.place } : { page: 'cluster', namespace })}>
+            {row.name}
+          </a>
+          {!namespace && <span class="muted">{row.namespace}</span>}
           <div>
-            <p class="bad">{text}</p>
-            {details.map((detail) => (
+            <p class={row.severity === 'critical' ? 'bad' : 'busy'}>{row.text}</p>
+            {row.details.map((detail) => (
               <p key={detail} class="muted">
                 {detail}
               </p>

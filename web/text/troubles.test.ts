@@ -24,10 +24,8 @@ const linesOf = (found: Partial<Found>) =>
   );
 
 test('pods, ReplicaSets and their warnings are grouped into one row per workload', () => {
-  const room = { of: 1 };
-  const node = { name: 'n1', problem: 'unreachable', isCordoned: false, cpu: room, memory: room, pods: room };
   const found = linesOf({
-    glance: { nodes: [node], pods: [crashing, { namespace: 'shop', name: 'web-debug', text: 'Pending' }] },
+    glance: { pods: [crashing, { namespace: 'shop', name: 'web-debug', text: 'Pending' }] },
     workloads: {
       'deployments.apps': table(['Name', 'Ready'], ['web', '1/3'], ['db', '2/2'], ['web-api', '0/1']),
       'daemonsets.apps': table(['Name', 'Desired', 'Ready'], ['agent', 3, 2], ['fine', 3, 3]),
@@ -41,7 +39,6 @@ test('pods, ReplicaSets and their warnings are grouped into one row per workload
     ),
   });
   expect(found).toEqual([
-    'nodes/n1 | unreachable',
     'deployments.apps/web | 1 of 3 pods ready | 2 pods: CrashLoopBackOff | Back-off',
     'deployments.apps/web-api | 0 of 1 pod ready | exceeded quota',
     'daemonsets.apps/agent | 2 of 3 pods ready',

@@ -1,4 +1,4 @@
-/** The problems on the overview, one row per node, workload or other object. Pure. */
+/** The problems of workloads and the recent warning events on the overview, one row per workload or other object. Pure. */
 import type { Glance, UnhealthyPod } from '../api/cluster.ts';
 import type { Kind } from '../api/kinds.ts';
 import type { Column, Row } from '../api/table.ts';
@@ -37,7 +37,7 @@ type Line = Place & { readonly text: string };
  * where it is known. The first problem found for an object becomes the row's text, and the others become its details.
  */
 export function troublesOf({ glance, workloads, warnings, kinds, nowMs }: Found): Trouble[] {
-  const { nodes = [], pods = [] } = glance;
+  const { pods = [] } = glance;
   const podLines = pods.map((pod) => podLine(pod, kinds));
   const listed = Object.entries(workloads).flatMap(([kind, { rows }]) =>
     rows.map(({ namespace, name }) => ({ kind, namespace, name })),
@@ -51,7 +51,6 @@ export function troublesOf({ glance, workloads, warnings, kinds, nowMs }: Found)
     latestWarnings.set(placeKey(line), line);
   }
   const lines: Line[] = [
-    ...nodes.flatMap(({ name, problem }) => (problem ? [{ kind: 'nodes', namespace: '', name, text: problem }] : [])),
     ...Object.entries(workloads).flatMap(([kind, found]) => unreadyIn(kind, found)),
     ...podLines,
     ...latestWarnings.values(),
