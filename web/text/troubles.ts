@@ -1,4 +1,4 @@
-/** The problems of workloads and the recent warning events on the overview, one row per workload or other object. Pure. */
+/** The problems of workloads and the recent warning events, one row per object. Pure. */
 import type { Glance, UnhealthyPod } from '../api/cluster.ts';
 import type { Kind } from '../api/kinds.ts';
 import type { Column, Row } from '../api/table.ts';

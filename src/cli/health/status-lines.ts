@@ -38,7 +38,7 @@ function isShown({ kind, subject }: Problem, { members, volumeBackups }: Cluster
 /** Replaces control characters, because parts of the text come from nodes and users. */
 const plain = (text: string) => text.replace(/\p{Cc}+/gu, ' ');
 
-/** `problems` goes to standard output. `unchecked` goes to standard error, since it is no statement about the cluster. */
+/** `problems` is for standard output. `unchecked` is for standard error, since it describes no fault. */
 export function statusLines(all: readonly Problem[], status: ClusterStatus): { problems: string; unchecked: string } {
   const [problems, unchecked] = [[] as string[], [] as string[]];
   for (const { kind, severity, message, detail, remedy } of boundedList(all.filter((one) => !isShown(one, status)))) {
