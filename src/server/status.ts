@@ -1,4 +1,5 @@
 /** The status that a master reports at `/debug/status`, for `trimast status` and tests. */
+import { programCommit, programVersion } from '../lib/process/program.ts';
 import type { RaftNode, RaftPeer, Stranger } from '../raft/types.ts';
 import type { Store } from '../store/types.ts';
 import type { BackupLoopStatus } from './backup-loop.ts';
@@ -27,6 +28,9 @@ export interface MasterStatus {
   readonly stateHash: string;
   /** The process's start time in Unix milliseconds. A different value means that the master has restarted. */
   readonly beganMs: number;
+  /** The version and the commit of the running program. */
+  readonly version?: string;
+  readonly commit?: string;
   readonly voters: readonly number[];
   /** Why this master is not ready, if it is not. */
   readonly problem?: string;
@@ -88,6 +92,8 @@ export async function masterStatus(
     name,
     memberId,
     ...position,
+    version: programVersion,
+    ...(programCommit !== undefined && { commit: programCommit }),
     voters,
     peers,
     members,

@@ -15,6 +15,7 @@ import type { ClusterPaths } from '../local-cluster/paths.ts';
 import { type Cluster, endpoint, type Member, type MemberKind, membersOfKind } from '../local-cluster/topology.ts';
 import { mastersOf } from '../reach/folder-cluster.ts';
 import { type ReachedCluster, reachCluster } from '../reach/index.ts';
+import { buildOf, versionLine } from '../reach/master-versions.ts';
 import { warningsOf } from '../reach/master-warnings.ts';
 import { type RegistryLogin, registryLogin } from '../reach/registry-access.ts';
 import { renderTable } from '../render-table.ts';
@@ -33,13 +34,15 @@ export interface MemberStatus {
   readonly pid?: number;
   readonly address: string;
   readonly ports: Readonly<Record<string, number>>;
-  /** This and the next five fields are set only for masters. */
+  /** This and the next seven fields are set only for masters. */
   readonly leader?: boolean;
   readonly role?: string;
   readonly term?: number;
   readonly appliedIndex?: number;
   readonly appliedRevision?: number;
   readonly stateHash?: string;
+  readonly version?: string;
+  readonly commit?: string;
   /** A problem with a master's state, as reported by that master or the leader. */
   readonly problem?: string;
   /** A master's warnings, such as about a slow disk, bad network links or state backups. */
@@ -133,6 +136,7 @@ function memberStatus(
       appliedIndex: master.appliedIndex,
       appliedRevision: master.revision,
       ...(master.stateHash !== undefined && { stateHash: master.stateHash }),
+      ...buildOf(master),
     }),
     ...(problem !== undefined && { problem }),
   };
@@ -187,7 +191,7 @@ export function renderStatus(result: ClusterStatus, furtherProblems = ''): strin
   const problems = result.members.flatMap(({ name, problem, warnings = [] }) =>
     [problem, ...warnings].flatMap((text) => (text ? [`${name}: ${text}\n`] : [])),
   );
-  return `${renderTable([header, ...rows])}${problems.join('')}${furtherProblems}${renderBackupHealth(result.volumeBackups)}\nkubeconfig: ${result.kubeconfig}\n${result.ui ? apiLines(result.ui) : ''}${result.etcd ? etcdLine(result.etcd) : ''}`;
+  return `${renderTable([header, ...rows])}${problems.join('')}${furtherProblems}${renderBackupHealth(result.volumeBackups)}\nkubeconfig: ${result.kubeconfig}\n${result.ui ? apiLines(result.ui) : ''}${result.etcd ? etcdLine(result.etcd) : ''}${versionLine(result.members)}`;
 }
 
 /** Describes the dashboard and the registry, which share the API's address. */

@@ -18,6 +18,9 @@ export interface MasterStatus {
   readonly stateHash?: string;
   /** The master's start time, which changes on a restart. Masters of an earlier version omit this. */
   readonly beganMs?: number;
+  /** The version and the commit of the running program. Masters of 0.2.0 omit both. */
+  readonly version?: string;
+  readonly commit?: string;
   readonly voters?: readonly number[];
   /** The reason why the master does not serve. */
   readonly problem?: string;

@@ -8,6 +8,7 @@ import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { splitAddress } from '../../server/load-config.ts';
 import type { ClusterStatus, EtcdAccess, Inspection, MemberStatus } from '../commands/status.ts';
 import { answerTimeoutMs, leaderOf, MasterQuestions, type MasterStatus } from './master-questions.ts';
+import { buildOf } from './master-versions.ts';
 import { warningsOf } from './master-warnings.ts';
 import type { MachineCluster, ReachedMaster, RemoteCluster } from './reached-cluster.ts';
 
@@ -72,6 +73,7 @@ export function describeMaster(
       appliedIndex: status.appliedIndex,
       appliedRevision: status.revision,
       ...(status.stateHash !== undefined && { stateHash: status.stateHash }),
+      ...buildOf(status),
     }),
     ...(problem !== undefined && { problem }),
   };
