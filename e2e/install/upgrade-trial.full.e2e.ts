@@ -13,6 +13,7 @@ import type { VolumeBackup, VolumeBackupPolicy } from '../../src/api/volume-back
 import { RetryingWriter } from '../chaos/support/retrying-writer.ts';
 import { helmImage, traefikImage } from '../support/addon-images.ts';
 import { Cluster, waitFor } from '../support/cluster.ts';
+import { must } from '../support/machines/run.ts';
 import { hasRelease, Release } from '../support/released.ts';
 import { VolumeApp } from '../support/volume-app.ts';
 import { connect } from '../support/writer.ts';
@@ -91,11 +92,11 @@ async function expectChartApplied(value: string): Promise<void> {
 }
 
 async function expectAddons(revision: number): Promise<void> {
-  const fields = '{range.items[*]}{.metadata.name},{.status.revision},{.status.phase};{end}';
-  const addons = () => cluster.kubectl(`get addons -o jsonpath=${fields}`);
-  await expect
-    .poll(addons, { timeout: patienceMs, interval: 1_000 })
-    .toBe(`helm,${revision},Ready;ingress,${revision},Ready;`);
+  const addons = async () => {
+    const { items } = await cluster.json<{ items: { status?: { revision?: number; phase?: string } }[] }>('get addons');
+    return items.map(({ status }) => [status?.revision, status?.phase]);
+  };
+  await expect.poll(addons, { timeout: patienceMs, interval: 1_000 }).toEqual(Array(2).fill([revision, 'Ready']));
 }
 
 async function expectDataAndUsers(): Promise<void> {
@@ -107,9 +108,10 @@ async function expectDataAndUsers(): Promise<void> {
   expect(stateBackups()).toEqual(expect.arrayContaining(usersBackups));
 }
 
-async function loadAddonImages(run: Run): Promise<void> {
-  const [traefik, helm] = (await run('addon', 'images', 'ingress', 'helm')).trim().split('\n');
-  for (const archive of [await traefikImage(traefik), await helmImage(helm!)]) await run('image', 'load', archive);
+async function loadAddonImages(program: string): Promise<void> {
+  const [traefik, helm] = (await must(program, ['addon', 'images', 'ingress', 'helm'])).trim().split('\n');
+  for (const archive of [await traefikImage(traefik), await helmImage(helm!)])
+    await must(program, ['--dir', cluster.dir, 'image', 'load', archive]);
 }
 
 describe.skipIf(!hasRelease(released))(`a trial upgrade from ${released}`, { timeout: timeoutMs }, () => {
@@ -117,7 +119,7 @@ describe.skipIf(!hasRelease(released))(`a trial upgrade from ${released}`, { tim
     [old, cluster] = [new Release(released), new Cluster()];
     app = new VolumeApp(cluster, 'app');
     await runOld('up', '--masters', '3', '--workers', '1', '--node-grace-seconds', '60');
-    await loadAddonImages(runOld);
+    await loadAddonImages(join(old.folder, 'trimast'));
     for (const addon of ['helm', 'ingress']) await runOld('addon', 'enable', addon);
     mkdirSync(file('chart/templates'), { recursive: true });
     writeFileSync(file('chart/Chart.yaml'), '{apiVersion: v2, name: chart, version: 1.0.0}');
@@ -199,7 +201,7 @@ describe.skipIf(!hasRelease(released))(`a trial upgrade from ${released}`, { tim
   });
 
   test('finalizing turns on what was held back, which rolls the ingress to its new revision', async () => {
-    await loadAddonImages(runNew);
+    await loadAddonImages(launcher);
     await runNew('upgrade', '--finalize');
     expect.soft(await cluster.trimast('config', 'set', 'typedListItems=true')).toMatchObject({ code: 0 });
     await expectAddons(2);
