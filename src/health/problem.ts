@@ -30,6 +30,7 @@ export const problemKinds = {
   'volume-backup-failed': 'warning',
   'volume-backup-stale': 'warning',
   'volume-backup-held': 'warning',
+  'upgrade-on-trial': 'warning',
   'check-failed': 'warning',
 } as const satisfies Record<string, Severity>;
 

@@ -2,11 +2,12 @@
  * `trimast upgrade`: checks the cluster, takes a backup, and restarts the masters and workers so that they run the
  * newly installed package or checkout. It stops at the first failure.
  */
+
+import { describeTrial, type TrialRecord } from '../../api/upgrade-trial.ts';
 import { HttpClient } from '../../client/http-client.ts';
 import { programVersion } from '../../lib/process/program.ts';
 import { levels } from '../../server/cluster-version/levels.ts';
 import { readTrial } from '../../server/cluster-version/read-trial.ts';
-import { describeTrial, type TrialRecord } from '../../server/cluster-version/trial-record.ts';
 import { CliError, describeError } from '../cli-error.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
 import { parseLife } from '../install/token-life.ts';

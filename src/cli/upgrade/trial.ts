@@ -1,10 +1,10 @@
 /** Starts and finalizes a trial upgrade by writing its record. Each step can be repeated after an interruption. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { resources } from '../../api/types.ts';
+import { encodeTrial, type TrialRecord, trialObject } from '../../api/upgrade-trial.ts';
 import type { ApiClient } from '../../client/types.ts';
 import { levels } from '../../server/cluster-version/levels.ts';
 import { readTrial } from '../../server/cluster-version/read-trial.ts';
-import { encodeTrial, type TrialRecord, trialObject } from '../../server/cluster-version/trial-record.ts';
 import { CliError } from '../cli-error.ts';
 import type { Survey } from './survey.ts';
 

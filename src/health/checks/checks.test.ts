@@ -185,3 +185,11 @@ test.each([
     checks.map(({ name }) => `check-failed: ${name} could not be checked: ${reason}`),
   );
 });
+
+test.each([
+  ['trial', 'from 0.2.0 has been on trial'],
+  ['finalizing', 'has not finished'],
+])('the record of an upgrade in the phase %s is a warning', async (phase, text) => {
+  const problems = await problemsIn({ objects: { configmaps: [{ data: { fromVersion: '0.2.0', phase } }] } });
+  expect(problems).toMatchObject([{ kind: 'upgrade-on-trial', message: expect.stringContaining(text) }]);
+});

@@ -5,6 +5,7 @@ import { masterCheck, masterWarningCheck } from './masters.ts';
 import { nodeCheck } from './nodes.ts';
 import { stateBackupCheck } from './state-backups.ts';
 import { storeCheck } from './store.ts';
+import { trialCheck } from './upgrade-trial.ts';
 import { heldClaimCheck, volumeBackupCheck, volumeRepositoryCheck } from './volume-backups.ts';
 
 /** A check in this list feeds `status`, `doctor`, the dashboard and the metrics. */
@@ -20,4 +21,5 @@ export const checks: readonly Check[] = [
   volumeRepositoryCheck,
   volumeBackupCheck,
   heldClaimCheck,
+  trialCheck,
 ];

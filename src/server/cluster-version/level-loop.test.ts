@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { encodeTrial } from '../../api/upgrade-trial.ts';
 import type { ApiClient } from '../../client/types.ts';
 import { silentLogger as logger } from '../../lib/logger.ts';
 import { createMemoryStore } from '../../store/testing/memory-proposer.ts';
@@ -6,7 +7,6 @@ import { ClusterLevel } from './cluster-level.ts';
 import { runLevelLoop } from './level-loop.ts';
 import { automaticLevel, downgradeProblem, knownLevel, levels } from './levels.ts';
 import { Trial, trialKey } from './trial.ts';
-import { encodeTrial } from './trial-record.ts';
 
 const patience = { timeout: 20_000 };
 const fromLevel = levels.compressedBatches;

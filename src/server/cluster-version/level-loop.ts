@@ -5,11 +5,11 @@
  */
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
+import { type TrialRecord, trialObject } from '../../api/upgrade-trial.ts';
 import type { LeaderContext } from '../../client/types.ts';
 import { automaticLevel, knownLevel } from './levels.ts';
 import { keepRaisingLevel, type RaiseOptions } from './raise-level.ts';
 import type { Trial } from './trial.ts';
-import { type TrialRecord, trialObject } from './trial-record.ts';
 
 const retryMs = 1_000;
 

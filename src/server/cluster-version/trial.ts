@@ -1,8 +1,8 @@
 /** A master's view of the trial upgrade in its replica. */
 import { resources } from '../../api/types.ts';
+import { decodeTrial, type TrialRecord, trialObject } from '../../api/upgrade-trial.ts';
 import { objectKey } from '../../apiserver/keys.ts';
 import type { ObjectStore } from '../../store/types.ts';
-import { decodeTrial, type TrialRecord, trialObject } from './trial-record.ts';
 
 export const trialKey: string = objectKey(resources.configMaps, trialObject.namespace, trialObject.name);
 const rewatchMs = 500;

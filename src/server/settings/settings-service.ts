@@ -7,12 +7,12 @@ import type { Node, Secret, Service } from '../../api/generated/types/core-v1.ts
 import type { ServiceCIDR } from '../../api/generated/types/networking-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
+import { finalizeAdvice } from '../../api/upgrade-trial.ts';
 import type { ApiClient } from '../../client/types.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { ObjectStore } from '../../store/types.ts';
 import { readTrial } from '../cluster-version/read-trial.ts';
 import { levelOfSetting } from '../cluster-version/setting-levels.ts';
-import { finalizeAdvice } from '../cluster-version/trial-record.ts';
 import type { MasterMember } from '../config.ts';
 import { splitAddress } from '../load-config.ts';
 import { serviceCidrs } from '../service-ranges.ts';

@@ -2,8 +2,7 @@
  * The record of a trial upgrade. It is a ConfigMap, because `trimast upgrade --trial` must store it before the first
  * master restarts, through masters that may know nothing of trials. Pure.
  */
-import type { ConfigMap } from '../../api/generated/types/core-v1.ts';
-import { levels } from './levels.ts';
+import type { ConfigMap } from './generated/types/core-v1.ts';
 
 export const trialObject = { namespace: 'kube-system', name: 'trimast-upgrade-trial' } as const;
 
@@ -33,7 +32,7 @@ export function decodeTrial({ data = {} }: Pick<ConfigMap, 'data'>): TrialRecord
   const { fromVersion = 'unknown', fromLevel = '', startedAt = 'an unknown time', phase } = data;
   return {
     fromVersion,
-    fromLevel: /^\d{1,6}$/.test(fromLevel) ? Number(fromLevel) : levels.released,
+    fromLevel: /^\d{1,6}$/.test(fromLevel) ? Number(fromLevel) : 0,
     startedAt,
     isFinalizing: phase === 'finalizing',
   };
