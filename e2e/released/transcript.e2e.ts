@@ -1,0 +1,40 @@
+/** Tests the rule by which transcripts are compared, so that a replay cannot pass by hiding a difference. */
+import { expect, test } from 'vitest';
+import { jsonLines, textLines } from './normalize.ts';
+import { compare, formatTranscript, parseTranscript } from './transcript.ts';
+
+const changes = (released: string[], replayed: string[], mayGrow = false) =>
+  compare(parseTranscript(formatTranscript('abc', [{ title: 'step', lines: released, comment: 'error' }])), [
+    { title: 'step', lines: replayed, mayGrow },
+  ]).map(({ line }) => line);
+const jsonChanges = (released: unknown, replayed: unknown) =>
+  changes(jsonLines(released, ['pid'], []), jsonLines(replayed, ['pid'], []), true);
+
+test('a changed, missing or moved line is a difference, and so is an added one unless the step may grow', () => {
+  expect(changes(['a', '', '$ b'], ['a', '', '$ b'])).toEqual([]);
+  expect(changes(['a', 'b'], ['a', 'B'], true)).toEqual(['- b']);
+  expect(changes(['a', 'a'], ['a'], true)).toEqual(['- a']);
+  expect(changes(['a', 'b'], ['b', 'a'], true)).toEqual(['- a']);
+  expect(changes(['a'], ['a', 'b'])).toEqual(['+ b']);
+  expect(changes(['a'], ['a', 'b'], true)).toEqual([]);
+});
+
+test('a step that only one side has is a difference', () => {
+  expect(compare([{ title: 'a', lines: [] }], [{ title: 'b', lines: [] }])).toHaveLength(2);
+});
+
+test('JSON may gain fields, but not array items, and a varying field keeps its type', () => {
+  expect(jsonChanges({ b: {}, pid: 1 }, { a: 1, b: { c: 2 }, pid: 2 })).toEqual([]);
+  expect(jsonChanges({ b: {} }, {})).toEqual(['- .b = {}']);
+  expect(jsonChanges({ items: [1] }, { items: [1, 2] })).toEqual(['- .items.length = 1']);
+  expect(jsonChanges({ pid: 1 }, { pid: '1' })).toEqual(['- .pid = <number>']);
+});
+
+test('only the named columns of a table are masked', () => {
+  expect(textLines('NAME      PID     TERM\nmaster    12345   2\n\nlog: a    12345\n', ['PID'], [])).toEqual([
+    'NAME  PID  TERM',
+    'master  <varies>  2',
+    '',
+    'log: a  12345',
+  ]);
+});
