@@ -57,8 +57,9 @@ async function runningContainers(): Promise<string[]> {
 async function backUp(run: Run): Promise<void> {
   data = await app.sh('head -c 99999 /dev/urandom >>/data/file; sha256sum /data/file');
   await run('volume', 'backup', 'create', app.claim);
-  const { finishedAt } = (await cluster.json<VolumeBackup>(`get volumebackup ${app.claim}`)).status!;
   const isMaintained = async () => {
+    // Read each time, because an upgraded leader may start a further backup by itself.
+    const { finishedAt } = (await cluster.json<VolumeBackup>(`get volumebackup ${app.claim}`)).status!;
     const { status } = await cluster.json<VolumeBackupPolicy>('get volumebackuppolicy default');
     if (status?.problem || status?.damage) throw new Error(status.problem ?? status.damage);
     return status?.node === undefined && Date.parse(status!.finishedAt!) >= Date.parse(finishedAt!);
