@@ -80,7 +80,7 @@ await step('watch', async () => {
   await cluster.delete(configMaps, key('e'));
   const events: unknown[] = [];
   for await (const { type, object } of cluster.watch(configMaps, { ...mine, resourceVersion })) {
-    if (type !== 'BOOKMARK') events.push({ type, kind: object.kind, data: object.data });
+    if (type !== 'BOOKMARK') events.push({ type, kind: object.kind, data: (object as ConfigMap).data });
     if (type === 'DELETED') break;
   }
   return events;
