@@ -15,12 +15,13 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-async function backUp(day: number, version = '0.2.0', clusterId = 'c'): Promise<string> {
+/** The revision rises with the month, unless `more` sets it. */
+async function backUp(month: number, version = '0.2.0', clusterId = 'c', more = {}): Promise<string> {
   async function* chunks() {
     yield Buffer.from('state');
   }
-  const snapshot = { clusterId, version, epoch: 1, revision: day, appliedIndex: day, chunks: chunks() };
-  const name = await writeUpgradeBackup(target, snapshot, `2026-01-0${day}T00:00:00.000Z`);
+  const snapshot = { clusterId, version, epoch: 1, revision: month, appliedIndex: month, chunks: chunks(), ...more };
+  const name = await writeUpgradeBackup(target, snapshot, `2026-0${month}-01T00:00:00.000Z`);
   await expireUpgradeBackups(target, snapshot, name);
   return name;
 }
@@ -30,10 +31,35 @@ test('an upgrade deletes only the oldest backups that upgrades of the same clust
   for (const name of users) writeFileSync(join(folder, name), '');
   const others = [await backUp(1), await backUp(1, '0.3.0', 'other')];
   const repeated: string[] = [];
-  for (const day of [3, 4, 5, 6]) repeated.push(await backUp(day, '0.3.0'));
+  for (const month of [3, 4, 5, 6]) repeated.push(await backUp(month, '0.3.0'));
   // The clock has gone back, but the backup just taken stays.
-  const last = await backUp(2, '0.3.0');
-  expect(readdirSync(folder).sort()).toEqual([...users, ...others, ...repeated.slice(2), last].sort());
+  const last = await backUp(2, '0.3.0', 'c', { revision: 7 });
+  expect(readdirSync(folder).sort()).toEqual([...users, ...others, ...repeated, last].sort());
+  const next = await backUp(8, '0.3.0');
+  expect(readdirSync(folder).sort()).toEqual([...users, ...others, ...repeated.toSpliced(1, 2), last, next].sort());
+});
+
+test.each([
+  ['another epoch', { epoch: 2 }, 100],
+  ['the same epoch and a lower revision', {}, 0],
+])('upgrades of a restored copy with %s delete no backup of the original', async (_, more, offset) => {
+  const originals: string[] = [];
+  for (const month of [1, 2, 3, 4]) originals.push(await backUp(month, '0.2.0', 'c', { revision: 50 + month }));
+  for (const month of [5, 6, 7, 8, 9]) await backUp(month, '0.2.0', 'c', { ...more, revision: month + offset });
+  expect(readdirSync(folder)).toEqual(expect.arrayContaining(originals));
+});
+
+test('repeated runs do not push out a backup of the last week', async () => {
+  const names = [await backUp(1)];
+  for (const revision of [2, 3, 4, 5, 6]) names.push(await backUp(2, '0.2.0', 'c', { revision }));
+  expect(readdirSync(folder).sort()).toEqual(names.sort());
+});
+
+test('revisions decide which backups are the newest, whatever the clock said', async () => {
+  const names: string[] = [];
+  for (const [revision, month] of [5, 4, 2, 1, 9].entries())
+    names.push(await backUp(month, '0.2.0', 'c', { revision }));
+  expect(readdirSync(folder).sort()).toEqual(names.toSpliced(1, 1).sort());
 });
 
 test("a schedule's retention neither counts nor deletes the backup of an upgrade", async () => {

@@ -1,6 +1,7 @@
 /**
- * Writes and verifies the backup that precedes an upgrade. Its name ends in `-before-upgrade-from-VERSION.backup`,
- * which no schedule counts or deletes. An upgrade in turn deletes only backups with such a name.
+ * Writes and verifies the backup that precedes an upgrade. Its name ends in
+ * `-eEPOCH-before-upgrade-from-VERSION.backup`, which no schedule counts or deletes. An upgrade in turn deletes only
+ * backups with such a name.
  */
 import {
   BackupError,
@@ -17,8 +18,12 @@ import type { TakenSnapshot } from '../../server/cluster/snapshot-source.ts';
 const keptFreeBytes = 256 * 2 ** 20;
 /** Counted for each version, so that repeating the command never deletes the last backup of the earlier version. */
 const keptPerVersion = 3;
+/** Repeated runs after a bad upgrade must not push out the backup from before it. */
+const keptMs = 7 * 24 * 3_600_000;
 
-const suffixOf = (version: string) => `-before-upgrade-from-${version.replace(/[^\w.]/g, '_')}.backup`;
+/** A restored copy has the original's cluster ID and may share its backup directory, but has a later epoch. */
+const suffixOf = ({ epoch, version }: Pick<Manifest, 'epoch' | 'version'>) =>
+  `-e${epoch}-before-upgrade-from-${version.replace(/[^\w.]/g, '_')}.backup`;
 
 /**
  * Returns the backup's name. A failure leaves no partial or damaged backup, and deletes no other.
@@ -30,7 +35,7 @@ export async function writeUpgradeBackup(
   takenAt = new Date().toISOString(),
 ): Promise<string> {
   const manifest: Manifest = { format: 1, ...snapshot, takenAt, compression: 'zstd' };
-  const name = backupName(manifest).replace(/\.backup$/, suffixOf(manifest.version));
+  const name = backupName(manifest).replace(/\.backup$/, suffixOf(manifest));
   const content = encodeBackup(manifest, chunks, () => undefined);
   await target.write(name, withinSpace(target, content));
   try {
@@ -42,18 +47,29 @@ export async function writeUpgradeBackup(
   return name;
 }
 
-/** Deletes the oldest backups that earlier upgrades of the same cluster and version wrote, and returns their names. */
+/**
+ * Deletes backups that earlier upgrades of the same cluster, epoch and version wrote, and returns their names. The
+ * first, the newest ones and those of the last week stay. Revisions give the order, because clocks can jump.
+ */
 export async function expireUpgradeBackups(
   target: BackupTarget,
-  { clusterId, version }: Pick<TakenSnapshot, 'clusterId' | 'version'>,
+  snapshot: Omit<TakenSnapshot, 'chunks'>,
   newest: string,
 ): Promise<string[]> {
-  const suffix = suffixOf(version);
+  const suffix = suffixOf(snapshot);
+  const parse = (name: string) =>
+    name.endsWith(suffix) ? parseBackupName(`${name.slice(0, -suffix.length)}.backup`) : undefined;
+  const nowMs = Date.parse(parse(newest)?.takenAt ?? '');
   const earlier = (await target.list()).flatMap(({ name }) => {
-    const parsed = name.endsWith(suffix) ? parseBackupName(`${name.slice(0, -suffix.length)}.backup`) : undefined;
-    return parsed?.clusterId === clusterId && name !== newest ? [{ name, takenAt: parsed.takenAt }] : [];
+    const parsed = parse(name);
+    // A backup with a higher revision is not from this cluster's past.
+    const isOwn = parsed?.clusterId === snapshot.clusterId && parsed.revision <= snapshot.revision;
+    return isOwn && name !== newest ? [{ ...parsed, name }] : [];
   });
-  const expired = earlier.sort((a, b) => b.takenAt.localeCompare(a.takenAt)).slice(keptPerVersion - 1);
+  const expired = earlier
+    .sort((a, b) => b.revision - a.revision || b.takenAt.localeCompare(a.takenAt))
+    .slice(keptPerVersion - 1, -1)
+    .filter(({ takenAt }) => nowMs - Date.parse(takenAt) > keptMs);
   for (const { name } of expired) await target.remove(name);
   return expired.map(({ name }) => name);
 }
