@@ -35,6 +35,7 @@ import { podCertificateSigning, trustBundleAttest } from './signers.ts';
 import { storageProtection } from './storage-protection.ts';
 import { topologyLabels } from './topology-labels.ts';
 import type { AdmissionPlugin } from './types.ts';
+import { trialRecord } from './upgrade/trial-record.ts';
 import { type UpgradeState, unfinishedUpgrade } from './upgrade/unfinished-upgrade.ts';
 import { mutatingWebhooks, type WebhookOptions } from './webhooks/mutating.ts';
 import { validatingWebhooks } from './webhooks/validating.ts';
@@ -82,6 +83,7 @@ export function defaultAdmission(options: DefaultAdmissionOptions): readonly Adm
     claimStatusAccess(authorizer),
     paramAccess(options),
     addonEscalation(authorizer),
+    trialRecord(authorizer),
     ...others,
     mutatingPolicies(options, appliesPolicies),
     mutatingWebhooks(options),
