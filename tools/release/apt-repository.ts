@@ -7,6 +7,7 @@
  *   *.deb         all releases so far, so that users can go back to one
  *
  * The index only grows from its last signed state. A file that was changed or added in the directory is never signed.
+ * While the index is replaced, `InRelease.next` holds its signature, so that an interrupted run can be repeated.
  */
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,6 +18,8 @@ import { sha256 } from './checksums.ts';
 import { publicKeyFile, type SigningKey } from './signing-key.ts';
 
 const releaseFields = ['Origin', 'Label'].flatMap((name) => ['-o', `APT::FTPArchive::Release::${name}=Trimast`]);
+
+const pendingName = 'InRelease.next';
 
 const entriesOf = (index: string): string[] => index.split('\n\n').filter((entry) => entry.trim() !== '');
 const field = (entry: string, name: string): string => new RegExp(`^${name}: (.*)$`, 'm').exec(entry)?.[1] ?? '';
@@ -31,6 +34,9 @@ const identity = (entry: string): string =>
  */
 export async function addToRepository(directory: string, packages: readonly string[], key: SigningKey): Promise<void> {
   const published = entriesOf(await signedIndex(directory, key));
+  const pending = join(directory, pendingName);
+  // Completes an interrupted run first, because this run replaces the only signature of that index.
+  if (await isPending(directory, key)) replaceFileSync(join(directory, 'InRelease'), readFileSync(pending), 0o644);
   const work = mkdtempSync(join(tmpdir(), 'trimast-apt-'));
   try {
     const names = packages.map((file) => basename(file));
@@ -44,9 +50,11 @@ export async function addToRepository(directory: string, packages: readonly stri
     await key.sign(join(work, 'Release'), join(work, 'InRelease'), 'inline');
     await key.exportPublicKey(join(work, publicKeyFile));
     makeDirectorySync(directory, 0o755);
+    replaceFileSync(pending, readFileSync(join(work, 'InRelease')), 0o644);
     // Each file is in place before the one that refers to it.
     for (const name of [...names, publicKeyFile, 'Packages', 'InRelease'])
       replaceFileSync(join(directory, name), readFileSync(join(work, name)), 0o644);
+    rmSync(pending);
   } finally {
     rmSync(work, { recursive: true });
   }
@@ -56,14 +64,26 @@ export async function addToRepository(directory: string, packages: readonly stri
 export async function signedIndex(directory: string, key: SigningKey): Promise<string> {
   const [indexFile, releaseFile] = [join(directory, 'Packages'), join(directory, 'InRelease')];
   if (!existsSync(indexFile) && !existsSync(releaseFile)) return '';
+  if (await isPending(directory, key)) return readFileSync(indexFile, 'utf8');
   const remedy = 'Restore the published copy, or add the releases to an empty directory';
   const release = await key.signedText(releaseFile).catch((cause: Error) => {
     throw new Error(`${releaseFile} has no good signature of ${key.fingerprint}. ${remedy}. ${cause.message}`);
   });
   const index = existsSync(indexFile) ? readFileSync(indexFile) : Buffer.alloc(0);
-  if (!new RegExp(`^ ${sha256(index)} +${index.length} Packages$`, 'm').test(release))
-    throw new Error(`${indexFile} is not the index that InRelease signs. ${remedy}`);
+  if (!covers(release, index)) throw new Error(`${indexFile} is not the index that InRelease signs. ${remedy}`);
   return index.toString();
+}
+
+/** Whether an interrupted run wrote the present index. */
+async function isPending(directory: string, key: SigningKey): Promise<boolean> {
+  const [indexFile, pending] = [join(directory, 'Packages'), join(directory, pendingName)];
+  if (!existsSync(indexFile) || !existsSync(pending)) return false;
+  // A file without a good signature proves nothing, so InRelease decides.
+  return covers(await key.signedText(pending).catch(() => ''), readFileSync(indexFile));
+}
+
+function covers(release: string, index: Buffer): boolean {
+  return new RegExp(`^ ${sha256(index)} +${index.length} Packages$`, 'm').test(release);
 }
 
 function isNew(entry: string, published: readonly string[]): boolean {

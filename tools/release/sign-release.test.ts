@@ -9,6 +9,16 @@ import { writeChecksums } from './checksums.ts';
 import { signRelease } from './sign-release.ts';
 import { SigningKey } from './signing-key.ts';
 
+const interruption = vi.hoisted(() => ({ before: '' }));
+vi.mock('../../src/lib/fs/durable-file.ts', async (original) => {
+  const real = await original<typeof import('../../src/lib/fs/durable-file.ts')>();
+  const replaceFileSync: typeof real.replaceFileSync = (path, ...rest) => {
+    if (path === interruption.before) throw new Error('interrupted');
+    return real.replaceFileSync(path, ...rest);
+  };
+  return { ...real, replaceFileSync };
+});
+
 const hasTools = ['gpg', 'gpg-agent', 'gpgv', 'apt-get', 'apt-ftparchive'].every(findProgram);
 const run = (program: string, ...args: string[]) => execFileSync(program, args, { encoding: 'utf8', stdio: 'pipe' });
 
@@ -94,6 +104,19 @@ describe.runIf(hasTools)('a signed release', () => {
     expect(readFileSync(join(repository, 'Packages'), 'utf8')).toBe(index);
     expect(readFileSync(debOf(repository, '1.0'))).toEqual(readFileSync(debOf(release, '1.0')));
   });
+
+  test('is published by running the command again after interruptions', async () => {
+    for (const version of ['1.0', '1.1']) {
+      const release = build(version);
+      for (const name of ['Packages', 'InRelease', 'Packages']) {
+        interruption.before = join(repository, name);
+        await expect(signRelease(release, key, repository)).rejects.toThrow(/^interrupted$/);
+      }
+      interruption.before = '';
+      await signRelease(release, key, repository);
+    }
+    expect([download('1.0'), download('1.1')]).toEqual(['', '']);
+  }, 60_000);
 
   test("is not added to another key's repository, or to one whose index was changed", async () => {
     await signRelease(build('1.0'), key, repository);
