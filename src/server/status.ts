@@ -1,5 +1,5 @@
 /** The status that a master reports at `/debug/status`, for `trimast status` and tests. */
-import { programCommit, programVersion } from '../lib/process/program.ts';
+import { programCommit, programState, programVersion } from '../lib/process/program.ts';
 import type { RaftNode, RaftPeer, Stranger } from '../raft/types.ts';
 import type { Store } from '../store/types.ts';
 import type { BackupLoopStatus } from './backup-loop.ts';
@@ -31,6 +31,8 @@ export interface MasterStatus {
   /** The version and the commit of the running program. */
   readonly version?: string;
   readonly commit?: string;
+  /** Whether another build has been installed since the master started. */
+  readonly isOutdated?: boolean;
   readonly voters: readonly number[];
   /** Why this master is not ready, if it is not. */
   readonly problem?: string;
@@ -94,6 +96,7 @@ export async function masterStatus(
     ...position,
     version: programVersion,
     ...(programCommit !== undefined && { commit: programCommit }),
+    isOutdated: isOutdated(),
     voters,
     peers,
     members,
@@ -102,6 +105,15 @@ export async function masterStatus(
     problems: allProblems(problems, strangers),
     ...(schedulerConfiguration !== undefined && { schedulerConfiguration }),
   };
+}
+
+function isOutdated(): boolean {
+  try {
+    return programState().outdated;
+  } catch {
+    // The program's files are being replaced, or were removed.
+    return true;
+  }
 }
 
 function allProblems(problems: ReadonlyMap<number, string>, strangers: readonly Stranger[]): Record<string, string> {

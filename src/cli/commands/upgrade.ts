@@ -22,6 +22,7 @@ import { checkRollback } from '../upgrade/check-rollback.ts';
 import { note } from '../upgrade/note.ts';
 import { levelOf, surveyMasters } from '../upgrade/survey.ts';
 import { finalizeTrial, startTrial } from '../upgrade/trial.ts';
+import { willRestart } from '../upgrade/will-restart.ts';
 
 export interface UpgradeOptions extends ClusterOptions {
   readonly all?: boolean;
@@ -48,7 +49,12 @@ export async function upgrade(options: UpgradeOptions): Promise<void> {
   const reached = reachCluster(options);
   if (options.finalize) return finalize(reached, timeoutMs);
   if (!options.checkRollback) return restartMembers(reached, options, timeoutMs);
-  const version = await withClient(reached, checkRollback);
+  const survey = await surveyMasters(reached);
+  const version = await withClient(reached, (client) => checkRollback(client, survey));
+  if (reached.kind === 'folder' && reached.cluster.version === 2 && levelOf(survey) < levels.version03)
+    throw new CliError(
+      `do not roll back yet: an interrupted --finalize marked ${reached.paths.clusterFile}, but did not reach the cluster. Set "version" to 1 in that file`,
+    );
   print(`The cluster can be rolled back: install ${version} on every host, then run its "trimast upgrade".`);
 }
 
@@ -86,7 +92,9 @@ async function prepare(reached: ReachedCluster, options: UpgradeOptions): Promis
     note('warning: no master is running, so the store was not checked and no backup was taken');
     return undefined;
   }
-  if (options.backup !== false) await backUpFirst(reached, options.backupTo);
+  const isWanted = options.trial || options.all || options.backupTo !== undefined;
+  if (options.backup !== false && (isWanted || (await willRestart(reached, survey))))
+    await backUpFirst(reached, options);
   // Without --trial, the record is only needed for a reminder. The masters obey it either way.
   if (!options.trial)
     return withClient(reached, readTrial).catch((error: unknown) => {
@@ -123,13 +131,24 @@ async function check(options: UpgradeOptions): Promise<void> {
 
 async function finalize(reached: ReachedCluster, timeoutMs: number): Promise<void> {
   const survey = await surveyMasters(reached);
-  const wasOnTrial = await withClient(reached, (client) => finalizeTrial(client, survey, timeoutMs));
-  // The earlier version's command would stop a master of a local cluster before learning that it cannot start it.
-  if (reached.kind === 'folder' && (wasOnTrial || levelOf(survey) >= levels.version03)) {
-    const { paths } = reached;
-    await withLock(paths.lockFile, async () => saveCluster(paths, { ...loadCluster(paths), version: 2 }));
-  }
+  const wasOnTrial = await withClient(reached, (client) =>
+    finalizeTrial(client, survey, timeoutMs, () => markFinal(reached)),
+  );
+  if (!wasOnTrial && levelOf(survey) >= levels.version03) await markFinal(reached);
   print(wasOnTrial ? 'The upgrade is final: new formats and features are on.' : 'No upgrade is on trial.');
+}
+
+/**
+ * Raises the format of a local cluster's file, and returns a function that undoes this. Otherwise the earlier version's
+ * command would stop a master before learning that it cannot start it.
+ */
+async function markFinal(reached: ReachedCluster): Promise<() => Promise<void>> {
+  if (reached.kind !== 'folder') return async () => {};
+  const { paths, cluster } = reached;
+  const save = (version: typeof cluster.version) =>
+    withLock(paths.lockFile, async () => saveCluster(paths, { ...loadCluster(paths), version }));
+  await save(2);
+  return () => save(cluster.version);
 }
 
 async function withClient<T>(reached: ReachedCluster, use: (client: HttpClient) => Promise<T>): Promise<T> {

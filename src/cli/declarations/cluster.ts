@@ -71,7 +71,7 @@ export function addClusterCommands(program: Command): void {
     .option('--trial', 'hold new formats back, so that you can roll back until you finalize')
     .option('--finalize', 'end a trial and turn the new formats on; this rules out a rollback')
     .option('--check', 'only check that this version will accept the cluster')
-    .option('--check-rollback', 'only check that a trial can be rolled back now')
+    .option('--check-rollback', 'only check that the upgrade can be rolled back now')
     .option('--backup-to <place>', 'directory or s3://BUCKET/PREFIX for the backup that is taken first')
     .option('--no-backup', 'take no backup first')
     .option('--ignore-quota', "go on although the store seems to exceed a master's quota")

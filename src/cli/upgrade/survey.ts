@@ -18,6 +18,8 @@ export interface MasterFacts {
   /** The size of the store. Absent if the master did not report it. */
   readonly stateBytes?: number | undefined;
   readonly machineMemoryBytes?: number | undefined;
+  /** Whether another build is installed on its host. Absent if the master did not report it. */
+  readonly isOutdated?: boolean | undefined;
 }
 
 export interface Survey {
@@ -38,9 +40,17 @@ export async function surveyMasters(reached: ReachedCluster): Promise<Survey> {
     if (!answer) return undefined;
     // The status request has a short timeout, which a busy master can miss once.
     const status = (await questions.ask(name)) ?? (await questions.ask(name));
-    const { stateBytes, machine } = (status ?? {}) as Pick<MasterStatus, 'stateBytes' | 'machine'>;
+    const { stateBytes, machine, isOutdated } = (status ?? {}) as Partial<MasterStatus>;
     const { version, knownLevel, level } = answer;
-    return { name, version, knownLevel, level, stateBytes, machineMemoryBytes: machine?.machineMemoryBytes };
+    return {
+      name,
+      version,
+      knownLevel,
+      level,
+      stateBytes,
+      isOutdated,
+      machineMemoryBytes: machine?.machineMemoryBytes,
+    };
   };
   try {
     const answers = await Promise.all(all.map(ask));
@@ -56,4 +66,11 @@ export async function surveyMasters(reached: ReachedCluster): Promise<Survey> {
 /** The cluster's feature level. */
 export function levelOf({ masters }: Survey): number {
   return Math.max(0, ...masters.map(({ level }) => level));
+}
+
+/** The master that runs the earliest version, or undefined if none responded. */
+export function oldestMaster({ masters }: Survey): MasterFacts | undefined {
+  return masters.toSorted(
+    (a, b) => a.knownLevel - b.knownLevel || a.version.localeCompare(b.version, 'en', { numeric: true }),
+  )[0];
 }

@@ -41,6 +41,15 @@ export async function upgradeWorkers(
   }
 }
 
+/** Whether another version is installed on the host of a Ready agent. Restarts nothing. */
+export async function hasOutdatedAgent(api: Api): Promise<boolean> {
+  for (const { name } of (await nodes(api)).filter(({ ready }) => ready)) {
+    const { version, installedVersion } = await ask(api, 'GET', name);
+    if (version !== installedVersion) return true;
+  }
+  return false;
+}
+
 interface NodeList {
   readonly items: readonly {
     readonly metadata: { readonly name: string };
