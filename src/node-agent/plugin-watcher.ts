@@ -2,12 +2,12 @@
  * Watches `plugins_registry`, where a plugin registers by creating a socket and deregisters by removing it. A plugin
  * that does not respond is retried, and does not block the others.
  */
-import { type FSWatcher, watch } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type PluginInfo, Registration } from '../gen/kubernetes/pluginregistration/v1/api_pb.ts';
 import { KeyedSemaphore } from '../lib/async/keyed-semaphore.ts';
 import type { Clock } from '../lib/clock.ts';
+import { watchDirectory } from '../lib/fs/watch-directory.ts';
 import type { Logger } from '../lib/logger.ts';
 import { DriverSocket } from './volumes/csi/driver-socket.ts';
 
@@ -55,7 +55,7 @@ export class PluginWatcher<P extends RegisteredPlugin> {
    * attempt for the new socket.
    */
   readonly #turns = new KeyedSemaphore();
-  #watcher: FSWatcher | undefined;
+  #stopWatching: (() => void) | undefined;
   #scanning: Promise<void> | undefined;
   #isStale = false;
   #stopped = false;
@@ -67,14 +67,15 @@ export class PluginWatcher<P extends RegisteredPlugin> {
   /** @throws Error when the directory cannot be watched */
   async start(): Promise<void> {
     const { folder, logger } = this.#options;
-    this.#watcher = watch(folder, () => void this.#scan());
-    this.#watcher.on('error', (error) => logger.error({ err: error }, 'cannot watch the plugin directory'));
+    this.#stopWatching = watchDirectory(folder, () => void this.#scan(), {
+      onPolling: (err) => logger.error({ err }, 'cannot watch the plugin directory'),
+    });
     await this.#scan();
   }
 
   stop(): void {
     this.#stopped = true;
-    this.#watcher?.close();
+    this.#stopWatching?.();
     for (const name of [...this.#entries.keys()]) this.#forget(name);
   }
 

@@ -5,9 +5,10 @@
  * them. An open blob stays readable if containerd removes it.
  */
 import { createHash } from 'node:crypto';
-import { type FSWatcher, type Stats, watch } from 'node:fs';
+import type { Stats } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { watchDirectory } from '../../lib/fs/watch-directory.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { openArriving } from './arriving-blob.ts';
 import { type Blob, digestPattern, pieceBytes } from './blob.ts';
@@ -27,7 +28,7 @@ export class ContentFolder {
   readonly #damaged = new Set<string>();
   /** The names found by the last listing. */
   #listed: ReadonlySet<string> | undefined;
-  #watcher: FSWatcher | undefined;
+  #stopWatching: (() => void) | undefined;
   #onChange: () => void = () => undefined;
 
   /** `root` is containerd's data directory (`/var/lib/containerd`). */
@@ -44,12 +45,13 @@ export class ContentFolder {
   async watch(onChange: () => void): Promise<void> {
     this.#onChange = onChange;
     await mkdir(this.#folder, { recursive: true });
-    this.#watcher = watch(this.#folder, onChange);
-    this.#watcher.on('error', (error) => this.#logger.warn({ err: error }, 'cannot watch the images of this node'));
+    this.#stopWatching = watchDirectory(this.#folder, onChange, {
+      onPolling: (err) => this.#logger.warn({ err }, 'cannot watch the images of this node'),
+    });
   }
 
   stop(): void {
-    this.#watcher?.close();
+    this.#stopWatching?.();
   }
 
   /** Returns the hexadecimal digests of the stored blobs, except those known to be damaged. */

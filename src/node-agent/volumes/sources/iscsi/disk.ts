@@ -1,7 +1,7 @@
 /** Finds the block device of a LUN, and waits for it if the kernel has not created it yet. */
-import { watch } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { watchDirectory } from '../../../../lib/fs/watch-directory.ts';
 import { type Login, multipathOf, readSessions, sessionOf } from './sessions.ts';
 import type { Target } from './target.ts';
 
@@ -61,7 +61,7 @@ async function awaitChange<T>(
     isOver = true;
     wake();
   }, withinMs);
-  const watcher = watch(folder, () => {
+  const stopWatching = watchDirectory(folder, () => {
     hasChanged = true;
     wake();
   });
@@ -74,6 +74,6 @@ async function awaitChange<T>(
     }
   } finally {
     clearTimeout(timer);
-    watcher.close();
+    stopWatching();
   }
 }
