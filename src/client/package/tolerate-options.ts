@@ -19,7 +19,7 @@ export function tolerateOptions<T>(call: Call, options: T, onIgnored: (message: 
   if (typeof options !== 'object') checkOptions(call, options);
   const types = knownOptions(call);
   const kept: [string, unknown][] = [];
-  for (const [name, value] of Object.entries(options)) {
+  for (const [name, value] of entriesOf(options as object, types)) {
     if (Object.hasOwn(types, name)) kept.push([name, converted(name, value, types[name]!)]);
     else if (!isHarmless(call, name)) kept.push([name, value]);
     else if (value !== undefined && value !== null) onIgnored(`${call}: the unknown option "${name}" is ignored`);
@@ -29,11 +29,28 @@ export function tolerateOptions<T>(call: Call, options: T, onIgnored: (message: 
   return result as T;
 }
 
+/**
+ * Returns the own and the inherited options, such as the getters of a class. A method counts only if it has the name
+ * of a known option.
+ */
+function entriesOf(options: object, types: object): [string, unknown][] {
+  const names = new Set<string>();
+  for (let level = options; level !== null; level = Object.getPrototypeOf(level)) {
+    for (const [name, { enumerable, get }] of Object.entries(Object.getOwnPropertyDescriptors(level)))
+      if (enumerable || (get && name !== '__proto__')) names.add(name);
+  }
+  const values = options as Readonly<Record<string, unknown>>;
+  for (const name of Object.keys(types)) if (!names.has(name) && values[name] !== undefined) names.add(name);
+  return [...names].map((name) => [name, values[name]]);
+}
+
 function isHarmless(call: Call, name: string): boolean {
   return harmlessEverywhere.test(name) || (readingCalls.includes(call) && !looksLikeFilter.test(name));
 }
 
 function converted(name: string, value: unknown, type: string): unknown {
+  if (name === 'preconditions' && typeof value === 'object' && value !== null)
+    return Object.fromEntries(entriesOf(value, knownOptions(name)));
   if (type === 'number' && typeof value === 'string' && /^\d+$/.test(value)) return Number(value);
   if (type === 'string' && (Number.isSafeInteger(value) || typeof value === 'bigint')) return String(value);
   const isConditionList =

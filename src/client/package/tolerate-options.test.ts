@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest';
+import type { Call } from './check-options.ts';
+import { tolerateOptions } from './tolerate-options.ts';
+
+const accepted = (call: Call, options: object) => tolerateOptions(call, options, () => {});
+
+test('getters and methods of a class are options', () => {
+  class Config {
+    readonly #file = '/staging';
+    get kubeconfig() {
+      return this.#file;
+    }
+    onProblem() {}
+    describe() {}
+  }
+  const config = new (class extends Config {})();
+  expect(accepted('connect', config)).toEqual({ kubeconfig: '/staging', onProblem: config.onProblem });
+});
+
+test('inherited options apply unless they are overridden, also in preconditions', () => {
+  const options = Object.assign(Object.create({ namespace: 'a', labelSelector: 'k=v', limit: 1 }), { limit: '2' });
+  expect(accepted('list', options)).toEqual({ namespace: 'a', labelSelector: 'k=v', limit: 2 });
+  const deletion = accepted('delete', { preconditions: Object.create({ uid: 'u' }) });
+  expect(JSON.stringify(deletion)).toBe('{"preconditions":{"uid":"u"}}');
+});
+
+test('inherited options are checked', () => {
+  class Dry {
+    get dryRun() {
+      return true;
+    }
+  }
+  expect(() => accepted('create', new Dry())).toThrow('unknown option "dryRun"');
+  expect(() => accepted('list', Object.create({ selector: 'k=v' }))).toThrow('unknown option "selector"');
+  expect(() => accepted('list', Object.create({ namespace: {} }))).toThrow('must be of type string');
+  expect(() => accepted('delete', { preconditions: Object.create({ id: 'u' }) })).toThrow('unknown option "id"');
+});
