@@ -14,7 +14,7 @@ export type Manifest = TypedObject & {
 
 const anchored = new WeakMap<object, readonly string[]>();
 
-/** Returns the top-level keys that define YAML anchors in a manifest that this module has read. */
+/** Returns the top-level keys whose YAML anchors other keys use, in a manifest that this module has read. */
 export function anchoredKeysOf(manifest: Manifest): readonly string[] {
   return anchored.get(manifest) ?? [];
 }

@@ -5,7 +5,7 @@ import { ApiError, isReason } from '../../api/status.ts';
 import type { TypedObject } from '../../api/types.ts';
 import { objectPath, resourcePath } from '../../client/paths.ts';
 import { type ApiOptions, type ApiSession, type ObjectLocation, withSession } from '../api/api-session.ts';
-import { refusesOnlyHelperKeys } from '../api/helper-keys.ts';
+import { refusesOnlyHelperKeys, removesFields } from '../api/helper-keys.ts';
 import { lastApplied, withLastApplied } from '../api/last-applied.ts';
 import { anchoredKeysOf, type Manifest, placedIn, readManifests } from '../api/read-manifests.ts';
 import { type DryRunOption, dryRunQuery, dryRunSuffix, Failures, typeName } from '../api/results.ts';
@@ -46,7 +46,10 @@ export async function apply(options: ApplyOptions): Promise<void> {
   });
 }
 
-/** Without `--validate`, unknown fields are errors, but helper keys such as `x-common` are dropped with a warning. */
+/**
+ * Without `--validate`, unknown fields are errors, but helper keys such as `x-common` are dropped with a warning. That
+ * never happens in an apply that removes fields, because the key may be their misspelled replacement.
+ */
 async function applyWithHelperKeys(
   session: ApiSession,
   location: ObjectLocation,
@@ -57,17 +60,24 @@ async function applyWithHelperKeys(
   try {
     return await applyOne(session, location, placed, options);
   } catch (error) {
-    if (options.validate !== undefined || !refusesOnlyHelperKeys(error, anchoredKeysOf(manifest))) throw error;
-    return applyOne(session, location, placed, { ...options, validate: 'warn' });
+    // Only the server knows what a server-side apply removes.
+    if (options.validate !== undefined || options.serverSide) throw error;
+    if (!refusesOnlyHelperKeys(error, manifest, anchoredKeysOf(manifest))) throw error;
+    const advice = 'this apply also removes fields, so correct the unknown ones, or drop them with --validate=warn';
+    const removalError = new CliError(advice, { cause: error });
+    return applyOne(session, location, placed, { ...options, validate: 'warn', removalError });
   }
 }
 
-/** Returns the word that describes the result, such as `created`. `annotate` records the manifest on the object. */
+/**
+ * Returns the word that describes the result, such as `created`. `annotate` records the manifest on the object.
+ * @throws `removalError`, if it is set and a client-side apply would remove fields
+ */
 export async function applyOne(
   session: ApiSession,
   location: ObjectLocation,
   manifest: Manifest,
-  options: ApplyOptions,
+  options: ApplyOptions & { readonly removalError?: Error },
   annotate = withLastApplied,
 ): Promise<string> {
   const { resource, namespace, name } = location;
@@ -93,6 +103,7 @@ export async function applyOne(
     return 'created';
   }
   const last = lastApplied(live);
+  if (options.removalError && removesFields(last, wanted, live)) throw options.removalError;
   const label = `${typeName(resource)}/${name}`;
   if (last === undefined)
     session.warn(`${label} has no last-applied annotation, so fields that the manifest omits are kept`);

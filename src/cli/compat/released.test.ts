@@ -77,6 +77,30 @@ describe('without TRIMAST_CLI_COMPAT', () => {
     expect((await stored('configmaps/typo')).code).toBe(404);
   });
 
+  it.each([
+    ['case', 'Data: {host: &h db, read: *h}'],
+    ['unused', 'settings: {host: &h db, read: *h}'],
+    ['similar', 'dtaa: {host: &h db}\nx-host: *h'],
+    ['prefix', '_data: {host: db}'],
+    ['indentation', 'labels: &l {k: v}\ndata: *l'],
+  ])('apply does not take a mistake for a helper key: %s', async (name, more) => {
+    const { error } = await run(`apply -f ${fileOf(configMap(name, more))}`);
+    expect(error?.cause).toMatchObject({ message: expect.stringContaining('unknown field') });
+    expect((await stored(`configmaps/${name}`)).code).toBe(404);
+  });
+
+  it.each([
+    ['misspelled', 'Data: {host: &h db, read: *h}', ''],
+    ['whole', 'x-data: {host: db, read: db}', ''],
+    ['emptied', 'data:\n_host: db', ''],
+    ['part', 'shared: {host: &h db}\ndata: {read: *h}', ''],
+    ['server', 'x-data: {host: db, read: db}', ' --server-side'],
+  ])('apply removes no field while it drops a helper key: %s', async (name, more, flags) => {
+    await run(`apply -f ${fileOf(configMap(name, 'data: {host: db, read: db}'))}${flags}`);
+    expect((await run(`apply -f ${fileOf(configMap(name, more))}${flags}`)).error).toBeDefined();
+    expect((await stored(`configmaps/${name}`)).data).toEqual({ host: 'db', read: 'db' });
+  });
+
   it('get NAME warns that it ignores a selector, but delete NAME refuses one', async () => {
     await run(`apply -f ${fileOf(configMap('named'))}`);
     expect(await run('get configmap named -l a=b')).toEqual({
