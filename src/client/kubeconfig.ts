@@ -10,6 +10,7 @@ import { readYaml } from '../lib/yaml/index.ts';
 import { type ExecConfig, ExecPlugin } from './credentials/exec-plugin.ts';
 import { FileCredentials } from './credentials/files.ts';
 import type { CredentialSource, Credentials } from './credentials/source.ts';
+import { mayBeLocalServer } from './local-server.ts';
 
 export interface ClusterAccess {
   /** The server's URL, such as `https://host:port`, without a trailing slash. */
@@ -101,7 +102,7 @@ function accessOf(files: readonly Section[], contextName: string | undefined): C
   const cluster = findSection(files, 'cluster', clusterName);
   const server = textOf(cluster, 'server');
   if (!server) throw new Error(`kubeconfig: cluster "${clusterName}" has no server`);
-  checkProxy(cluster, clusterName);
+  checkProxy(cluster, clusterName, server);
   const caFile = pathOf(cluster, 'certificate-authority');
   const connection = {
     server: server.replace(/\/+$/, ''),
@@ -119,13 +120,13 @@ function accessOf(files: readonly Section[], contextName: string | undefined): C
 const warned = new Set<string>();
 
 /**
- * Connecting without the proxy is safe if the server's certificate is verified. Otherwise the same address might be
- * another cluster, which would get the credentials and the writes.
+ * Without the proxy, the same address might be another cluster, which would get the credentials and the writes. A
+ * verified certificate rules that out, except for a restored copy, which has the same CA and may run on this machine.
  */
-function checkProxy(cluster: Section, name: string): void {
+function checkProxy(cluster: Section, name: string, server: string): void {
   if (!textOf(cluster, 'proxy-url')) return;
   const field = `kubeconfig: cluster "${name}": the field "proxy-url"`;
-  if (cluster.fields['insecure-skip-tls-verify'] === true)
+  if (cluster.fields['insecure-skip-tls-verify'] === true || mayBeLocalServer(server))
     throw new Error(`${field} is not supported: use a server that can be reached directly`);
   const warning = `${field} is ignored, so the server must be reachable directly`;
   if (!warned.has(warning)) process.emitWarning(warning);

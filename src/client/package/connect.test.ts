@@ -1,5 +1,6 @@
 /** Tests `trimast/client` against a real API server: client-go's credential handling, and option validation. */
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { hostname, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { planNames } from '../../api/kinds/custom-resource-definition/plan-names.ts';
@@ -190,7 +191,7 @@ describe('kubeconfigs', () => {
     [{ token: 't', as: 'viewer' }, {}, '"as" is not supported'],
     [
       { token: 't' },
-      { 'proxy-url': 'http://proxy.invalid', 'insecure-skip-tls-verify': true },
+      { server: 'https://cluster.invalid', 'proxy-url': 'http://proxy.invalid', 'insecure-skip-tls-verify': true },
       '"proxy-url" is not supported',
     ],
     [{ 'client-certificate': 'admin.crt' }, {}, 'client-key is not'],
@@ -199,11 +200,23 @@ describe('kubeconfigs', () => {
     expect(() => loadKubeconfig(kubeconfigOf(user, clusterFields))).toThrow(message);
   });
 
-  it('proxy-url is ignored with a warning that hides the URL, if the server is verified', async () => {
+  it('proxy-url is ignored with a warning that hides the URL, if the server is verified', () => {
     const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    const file = kubeconfigOf({ token: await tokenOf('direct') }, { 'proxy-url': 'http://me:secret@proxy.invalid' });
-    expect(await whoAmI(keep(new HttpClient(loadKubeconfig(file))))).toBe('direct');
+    const server = 'https://cluster.invalid:6443';
+    const file = kubeconfigOf({ token: 't' }, { server, 'proxy-url': 'http://me:secret@proxy.invalid' });
+    expect(loadKubeconfig(file).server).toBe(server);
     expect(warn.mock.calls).toEqual([[expect.stringMatching(/^(?!.*secret).*"proxy-url" is ignored/)]]);
+  });
+
+  const ownAddresses = Object.values(networkInterfaces()).flatMap((all = []) =>
+    all.map(({ address, family }) => (family === 'IPv6' ? `[${address}]` : address)),
+  );
+  it('proxy-url is rejected for a server on this machine, which may be a copy of the cluster', () => {
+    const names = ['localhost', 'LOCALHOST.', 'api.localhost', hostname()];
+    for (const host of [...names, '127.0.0.2', '0.0.0.0', '[::1]', '[::ffff:127.0.0.1]', ...ownAddresses]) {
+      const fields = { server: `https://${host}:6443`, 'proxy-url': 'http://proxy.invalid' };
+      expect(() => loadKubeconfig(kubeconfigOf({ token: 't' }, fields)), host).toThrow('"proxy-url" is not supported');
+    }
   });
 
   it('unsupported legacy credentials are ignored when the user has a token', () => {
