@@ -101,7 +101,8 @@ test('apt installs the package with its manual and its commit', async () => {
   const address = { 'https://packages.example.com/trimast': 'http://127.0.0.1:8080' };
   await succeed(guide.script('Install from the repository', 0, address));
   const head = (await must('git', ['-C', checkout, 'rev-parse', 'HEAD'])).trim();
-  expect(await machine.must('trimast', 'version')).toMatch(new RegExp(`^trimast 1\\.0\\n.*\\ncommit ${head}`));
+  expect(await machine.must('trimast', 'version')).toMatch(/^trimast 1\.0\n/);
+  expect(await machine.must('trimast', 'version', '--commit')).toContain(head);
   expect(await machine.readFile('/usr/share/doc/trimast/manual/install/apt-repository.md')).toContain('signed-by');
 });
 

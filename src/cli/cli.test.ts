@@ -39,7 +39,8 @@ describe('trimast', () => {
     const [option, command] = await Promise.all([trimast('--version'), trimast('version')]);
     expect(option).toEqual({ code: 0, stdout: `trimast ${version}\n`, stderr: '' });
     expect(command.stdout).toContain(`trimast ${version}\nNode.js `);
-    expect(command.stdout.split('\n')[2]).toMatch(/^commit [0-9a-f]{40}$/);
+    expect(command.stdout).toMatch(/^trimast .*\nNode\.js .*\n$/);
+    expect((await trimast('version', '--commit')).stdout).toMatch(/^[0-9a-f]{40}\n$/);
   });
 
   it('without a cluster, status names the directory that it searched and down succeeds', async () => {

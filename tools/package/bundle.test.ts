@@ -34,7 +34,7 @@ test('the bundled program runs without the sources and node_modules', async () =
       execFileSync(process.execPath, [join(folder, 'main.mjs'), ...args], { encoding: 'utf8' });
     expect(run('version')).toMatch(/^trimast \d/);
     const head = execFileSync('git', ['-C', repository, 'rev-parse', 'HEAD'], { encoding: 'utf8' }).trim();
-    expect(run('version')).toMatch(new RegExp(`^commit ${head}(-dirty)?$`, 'm'));
+    expect(run('version', '--commit')).toMatch(new RegExp(`^${head}(-dirty)?$`, 'm'));
     expect(run('help')).toContain('high');
     expect(run('pki', 'init', '--pki', join(folder, 'pki'))).toContain('ca.crt');
     expect(readFileSync(join(folder, 'src/api/generated/descriptions.json'), 'utf8')).toContain('core.v1.PodSpec');

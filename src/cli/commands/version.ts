@@ -9,7 +9,10 @@ export function ownVersion(): string {
   return `trimast ${version}`;
 }
 
-export function version(): void {
-  process.stdout.write(`${ownVersion()}\nNode.js ${process.version} on ${process.platform} ${process.arch}\n`);
-  process.stdout.write(`commit ${programCommit ?? 'unknown'}\n`);
+/** Only a terminal gets a line with the commit, because scripts read the output by position. */
+export function version(options: { readonly commit?: boolean | undefined } = {}): void {
+  const commit = programCommit ?? 'unknown';
+  const lines = [ownVersion(), `Node.js ${process.version} on ${process.platform} ${process.arch}`];
+  if (process.stdout.isTTY) lines.push(`commit ${commit}`);
+  process.stdout.write(`${options.commit ? commit : lines.join('\n')}\n`);
 }

@@ -25,5 +25,9 @@ export function addProjectCommands(program: Command): void {
     .option('--version <text>', 'package version (default: from package.json)')
     .option('--quick', 'compress less, to build faster')
     .action(async (options) => (await import('../commands/package.ts')).makePackages(options));
-  program.command('version').description('print the versions of trimast and Node.js').action(version);
+  program
+    .command('version')
+    .description('print the versions of trimast and Node.js')
+    .option('--commit', 'print only the commit that trimast was built from')
+    .action(version);
 }
