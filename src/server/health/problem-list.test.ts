@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { TypedObject } from '../../api/types.ts';
 import { rbacResources } from '../../apiserver/authorization/rbac/policy.ts';
@@ -5,8 +6,8 @@ import { startHttpHarness } from '../../apiserver/testing/http-harness.ts';
 import type { Sources } from '../../health/check.ts';
 import { type Problem, problemKinds } from '../../health/problem.ts';
 import { ManualClock } from '../../lib/clock.ts';
-import { metrics } from '../../lib/metrics/registry.ts';
-import { freshMs, ProblemList } from './problem-list.ts';
+import { MetricsRegistry, metrics } from '../../lib/metrics/registry.ts';
+import { freshMs, maxResultAgeMs, ProblemList, scrapeWaitMs } from './problem-list.ts';
 
 const failedBackup = (namespace: string) => ({ metadata: { namespace, name: 'data' }, status: { problem: 'denied' } });
 const objects: Record<string, readonly object[]> = {
@@ -98,4 +99,31 @@ test('a scrape counts all problems in one series per kind, and reuses recent res
   expect([await scrape(), reads]).toEqual([series, 0]);
   clock.advance(freshMs);
   expect(await scrape()).toContain('trimast_problems{kind="node-not-ready",severity="critical"} 0');
+});
+
+test('a scrape does not wait for a slow check, and uses its last result until that is too old', async () => {
+  const [time, registry] = [new ManualClock(), new MetricsRegistry()];
+  let response = Promise.withResolvers<void>();
+  const masters = () => response.promise.then(sources.masters);
+  new ProblemList({ api: http.api, sources: { ...sources, masters }, clock: time }).addMetrics(registry);
+  const scrape = async () => {
+    const refreshed = registry.refresh().then(() => 'done');
+    await setImmediate();
+    time.advance(scrapeWaitMs);
+    expect(await Promise.race([refreshed, setImmediate('waiting')])).toBe('done');
+    const count = (kind: string) => Number(new RegExp(`kind="${kind}".* (\\d+)`).exec(registry.text())![1]);
+    return { unreachable: count('master-unreachable'), unchecked: count('check-failed') };
+  };
+  const respondAndWait = async (durationMs: number) => {
+    response.resolve();
+    await setImmediate();
+    response = Promise.withResolvers();
+    time.advance(durationMs);
+  };
+  // The check of the certificates always fails here, and four checks need the masters.
+  expect(await scrape()).toEqual({ unreachable: 0, unchecked: 5 });
+  await respondAndWait(freshMs);
+  expect(await scrape()).toEqual({ unreachable: 1, unchecked: 1 });
+  await respondAndWait(maxResultAgeMs);
+  expect(await scrape()).toEqual({ unreachable: 0, unchecked: 5 });
 });

@@ -6,7 +6,7 @@ import { isReason } from '../../api/status.ts';
 import { requireRule } from '../../apiserver/gate/rules.ts';
 import type { ResourceApi } from '../../apiserver/resource-api.ts';
 import type { RequestContext } from '../../apiserver/types.ts';
-import { type Check, type Permission, runCheck, type Sources } from '../../health/check.ts';
+import { type Check, checkFailed, type Permission, runCheck, type Sources } from '../../health/check.ts';
 import { checks } from '../../health/checks/index.ts';
 import { boundedList, type Problem, problemKinds } from '../../health/problem.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -14,6 +14,10 @@ import type { MetricsRegistry } from '../../lib/metrics/registry.ts';
 
 /** A check's result is reused for this long, regardless of the number of requests. */
 export const freshMs = 2_000;
+/** A scrape waits this long for the checks. An unresponsive master makes some of them take seconds. */
+export const scrapeWaitMs = 250;
+/** A scrape uses the last result of a slower check up to this age, which exceeds the usual scrape intervals. */
+export const maxResultAgeMs = 180_000;
 
 export interface ProblemListOptions {
   readonly api: Pick<ResourceApi, 'authorize' | 'authorizer'>;
@@ -24,6 +28,8 @@ export interface ProblemListOptions {
 export class ProblemList {
   readonly #options: ProblemListOptions;
   readonly #runs = new Map<Check, { freshUntilMs: number; readonly problems: Promise<readonly Problem[]> }>();
+  /** The result of each check's last completed run. */
+  readonly #results = new Map<Check, { readonly atMs: number; readonly problems: readonly Problem[] }>();
 
   constructor(options: ProblemListOptions) {
     this.#options = options;
@@ -48,7 +54,11 @@ export class ProblemList {
     const name = 'trimast_problems';
     const help = 'The number of problems of this kind that this master sees in the cluster.';
     metrics.beforeScrape(name, async () => {
-      problems = (await Promise.all(checks.map((check) => this.#run(check)))).flat();
+      const { promise: timeout, resolve } = Promise.withResolvers<void>();
+      const cancel = this.#options.clock.setTimer(scrapeWaitMs, resolve);
+      await Promise.race([Promise.all(checks.map((check) => this.#run(check))), timeout]);
+      cancel();
+      problems = checks.flatMap((check) => this.#lastResult(check));
     });
     metrics.sampled({ name, help, type: 'gauge', labels: ['kind', 'severity'] }, () => {
       if (!problems) return [];
@@ -57,12 +67,19 @@ export class ProblemList {
     });
   }
 
+  #lastResult(check: Check): readonly Problem[] {
+    const last = this.#results.get(check);
+    if (last && this.#options.clock.monotonicMs() - last.atMs <= maxResultAgeMs) return last.problems;
+    return [checkFailed(check.name, 'it has no recent result', 'Check again')];
+  }
+
   #run(check: Check): Promise<readonly Problem[]> {
     const { sources, clock } = this.#options;
     const last = this.#runs.get(check);
     if (last && clock.monotonicMs() < last.freshUntilMs) return last.problems;
     const run = { freshUntilMs: Number.POSITIVE_INFINITY, problems: runCheck(check, sources, clock) };
-    void run.problems.then(() => {
+    void run.problems.then((problems) => {
+      this.#results.set(check, { atMs: clock.monotonicMs(), problems });
       run.freshUntilMs = clock.monotonicMs() + freshMs;
     });
     this.#runs.set(check, run);
