@@ -69,8 +69,9 @@ test('the Debian package installs a master and upgrades while it runs; removal k
   expect(await apt('install', join(out, 'next.deb'))).toContain('running components were not restarted');
   expect(await machine.must('trimast', 'version')).toContain('trimast 1.1');
   // The status shows the build that runs, and not the one that is installed.
-  const [, commit] = /^commit ([0-9a-f]{12})/m.exec(await machine.must('trimast', 'version'))!;
-  expect(await machine.must('trimast', 'status')).toContain(`\nversion: 1.0 (commit ${commit}`);
+  const [commit] = /^[0-9a-f]{40}\S*/.exec(await machine.must('trimast', 'version', '--commit'))!;
+  const { members } = JSON.parse(await machine.must('trimast', 'status', '-o', 'json'));
+  expect(members[0]).toMatchObject({ version: '1.0', commit });
   // A running master must not need its installed files, which an upgrade may replace.
   await machine.must('mv', '/usr/lib/trimast', '/root/trimast');
   await machine.writeFile('/root/request.yaml', signingRequest);

@@ -44,7 +44,7 @@ test.skipIf(!hasRelease(released))(
     await expect(its.kubectl('create -f -', newKind)).rejects.toThrow('trimast upgrade --finalize');
     await its.kubectl('create configmap during-trial');
     await release.run(its.dir, 'upgrade');
-    expect(await its.must('status')).toMatch(/from 0\.2\.0 has been on trial.*trimast upgrade --finalize/s);
+    expect((await its.trimast('status')).stderr).toMatch(/from 0\.2\.0 has been on trial.*trimast upgrade --finalize/s);
     expect(await its.kubectl('get configmap during-trial -o name')).toBe('configmap/during-trial\n');
 
     const again = await its.trimast('upgrade', '--no-backup');

@@ -161,10 +161,10 @@ describe.skipIf(!hasRelease(released))(`a trial upgrade from ${released}`, { tim
     expect((await once(command, 'exit'))[1], stderr).toBe('SIGKILL');
     // The command may have stopped a master before it was killed.
     await runOld('up');
-    expect.soft(await runNew('status')).toContain('trimast upgrade --finalize');
+    expect.soft(await runNew('status', '-o', 'json')).toContain('trimast upgrade --finalize');
     expect((await cluster.trimast('upgrade', '--finalize')).stderr).toContain('runs 0.2.0');
     await runNew('upgrade');
-    expect.soft(await runNew('status')).toContain('trimast upgrade --finalize');
+    expect.soft(await runNew('status', '-o', 'json')).toContain('trimast upgrade --finalize');
   });
 
   test('after a leader change, the new version works and still holds back what the release would misread', async () => {
@@ -209,7 +209,7 @@ describe.skipIf(!hasRelease(released))(`a trial upgrade from ${released}`, { tim
     await expectChartApplied('final');
     await expectDataAndUsers();
     expect(await runningContainers()).toContain(containers[0]);
-    expect.soft(await runNew('status')).not.toContain('trimast upgrade --finalize');
+    expect.soft(await runNew('status', '-o', 'json')).not.toContain('trimast upgrade --finalize');
   });
 
   test('a rollback after finalizing is refused, and stops no member', async () => {

@@ -1,5 +1,5 @@
 /** Follows one problem through the four places that show the cluster's list of problems. */
-import type { Page } from 'playwright-core';
+import type { Locator, Page } from 'playwright-core';
 import { expect } from 'vitest';
 import type { Cluster } from './cluster.ts';
 
@@ -7,6 +7,12 @@ export interface WatchedProblem {
   readonly kind: string;
   /** A part of the problem's message. */
   readonly text: string;
+}
+
+/** Returns the overview's rows, without those that a busy host causes: a slow disk, or a check that timed out. */
+export function problemRows(page: Page): Locator {
+  const causedByLoad = /Check the disk, the network and the log of|could not be checked: no response in/;
+  return page.locator('.troubles > li').filter({ hasNotText: causedByLoad });
 }
 
 /** Waits until the metric, the dashboard's overview in `page`, `status` and `doctor` all show the problem, or none. */
@@ -23,8 +29,9 @@ export async function expectProblem(
   const rows = page.locator('.troubles > li').filter({ hasText: text });
   await expect.poll(async () => (await rows.count()) > 0, patience).toBe(isShown);
   const commands = async () => {
-    const [status, doctor] = await Promise.all([cluster.must('status'), cluster.trimast('doctor')]);
-    return { status: status.includes(text), doctor: doctor.stdout.includes(text) };
+    const [status, doctor] = await Promise.all([cluster.trimast('status'), cluster.trimast('doctor')]);
+    expect(status.code).toBe(0);
+    return { status: `${status.stdout}${status.stderr}`.includes(text), doctor: doctor.stdout.includes(text) };
   };
   await expect.poll(commands, patience).toEqual({ status: isShown, doctor: isShown });
 }

@@ -57,7 +57,7 @@ test('a stopped master is counted, and without a quorum status and doctor still 
   await expect.poll(kindsInStatus, slowly).toContain('no-leader');
   const status = await cluster.trimast('status');
   expect(status).toMatchObject({ code: 0, stderr: expect.stringContaining('certificates could not be checked') });
-  expect(status.stdout).toContain('add-on unknown has failed');
+  expect(status.stderr).toContain('add-on unknown has failed');
   const doctor = await cluster.trimast('doctor');
   expect(doctor.stdout).toMatch(/failure +members +no master that answers[\s\S]*warning +addons +add-on unknown/);
   expect(doctor.code).toBe(1);

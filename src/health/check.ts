@@ -29,6 +29,8 @@ export interface ObservedMaster {
   readonly name: string;
   /** Undefined if the master did not respond. */
   readonly status: MasterReport | undefined;
+  /** True if the observer cannot reach the masters' own addresses, so a missing status says nothing about this one. */
+  readonly isOutOfReach?: boolean | undefined;
 }
 
 interface Validity {
@@ -97,3 +99,6 @@ export async function runCheck(check: Check, sources: Sources, clock: Clock): Pr
 export function checkFailed(name: string, reason: string, remedy: string): Problem {
   return problemOf('check-failed', { kind: 'Check', name }, `${name} could not be checked: ${reason}`, remedy);
 }
+
+/** Stands for all checks if no master responds, not even through a load balancer. */
+export const nothingChecked = checkFailed('the cluster', 'no master responds', 'Check again once a master does');

@@ -156,8 +156,14 @@ export async function status(options: DirOption & { output?: string | undefined 
   const result = { ...found, ...(ui && { ui }), ...(volumeBackups && { volumeBackups }) };
   if (options.output !== 'json') {
     const lines = statusLines(problems, result);
-    process.stdout.write(renderStatus(result, lines.problems));
-    process.stderr.write(lines.unchecked);
+    if (process.stdout.isTTY) {
+      process.stdout.write(`${renderStatus(result, lines.problems)}${versionLine(result.members)}`);
+      process.stderr.write(lines.unchecked);
+    } else {
+      // Scripts search the output for a member's name or take its last line, so it must not gain lines.
+      process.stderr.write(`${lines.problems}${lines.unchecked}`);
+      process.stdout.write(renderStatus(result));
+    }
     return;
   }
   const registry = await registryLogin(found.kubeconfig, reached.pkiDir);
@@ -191,7 +197,7 @@ export function renderStatus(result: ClusterStatus, furtherProblems = ''): strin
   const problems = result.members.flatMap(({ name, problem, warnings = [] }) =>
     [problem, ...warnings].flatMap((text) => (text ? [`${name}: ${text}\n`] : [])),
   );
-  return `${renderTable([header, ...rows])}${problems.join('')}${furtherProblems}${renderBackupHealth(result.volumeBackups)}\nkubeconfig: ${result.kubeconfig}\n${result.ui ? apiLines(result.ui) : ''}${result.etcd ? etcdLine(result.etcd) : ''}${versionLine(result.members)}`;
+  return `${renderTable([header, ...rows])}${problems.join('')}${furtherProblems}${renderBackupHealth(result.volumeBackups)}\nkubeconfig: ${result.kubeconfig}\n${result.ui ? apiLines(result.ui) : ''}${result.etcd ? etcdLine(result.etcd) : ''}`;
 }
 
 /** Describes the dashboard and the registry, which share the API's address. */

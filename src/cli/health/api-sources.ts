@@ -4,8 +4,8 @@ import { resources, type TypedObject } from '../../api/types.ts';
 import { HttpClient } from '../../client/http-client.ts';
 import type { ClusterAccess } from '../../client/kubeconfig.ts';
 import {
-  checkFailed,
   checkTimeoutMs,
+  nothingChecked,
   type ObservedMaster,
   runCheck,
   type Selection,
@@ -76,8 +76,7 @@ export class ApiSources implements Sources {
   async problems(): Promise<Problem[]> {
     const problems = (await Promise.all(checks.map((check) => runCheck(check, this, systemClock)))).flat();
     if (this.#client) return problems;
-    const unchecked = checkFailed('the cluster', 'no master responds', 'Check again once a master does');
-    return [...problems.filter(({ kind }) => kind !== 'check-failed'), unchecked];
+    return [...problems.filter(({ kind }) => kind !== 'check-failed'), nothingChecked];
   }
 
   close(): void {

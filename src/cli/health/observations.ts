@@ -16,7 +16,12 @@ export interface Responses {
 /** The caller must close the result. */
 export async function sourcesOf(cluster: ReachedCluster, responses: Responses): Promise<ApiSources> {
   const { masters, statuses, nodes } = responses;
-  const observed = masters.map(({ id, name }) => ({ id, name, status: statuses.get(name) }));
+  const relayed = cluster.kind === 'kubeconfig' ? await cluster.serverStatus?.() : undefined;
+  // If only the load balancer responds, the masters' own addresses are private to their network.
+  const isOutOfReach = relayed !== undefined && statuses.size === 0;
+  const observed = masters.map(({ id, name }) => {
+    return { id, name, status: statuses.get(name) ?? (relayed?.name === name ? relayed : undefined), isOutOfReach };
+  });
   return new ApiSources({ masters: observed, access: await freshestReplica(cluster, responses), nodes });
 }
 

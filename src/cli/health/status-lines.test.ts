@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkFailed } from '../../health/check.ts';
+import { checkFailed, nothingChecked } from '../../health/check.ts';
 import { type ProblemKind, problemOf } from '../../health/problem.ts';
 import type { MemberStatus } from '../commands/status.ts';
 import { statusLines } from './status-lines.ts';
@@ -33,12 +33,12 @@ test('status adds only the problems that its table does not show, as plain text'
 });
 
 test('status reports the lack of a leader until a master explains it, and adds nothing for a stopped cluster', () => {
-  const linesWith = (more: Partial<MemberStatus>) =>
-    statusLines([problem('no-leader', 'cluster'), unchecked], {
+  const linesWith = (more: Partial<MemberStatus>, failed = unchecked) =>
+    statusLines([problem('no-leader', 'cluster'), failed], {
       kubeconfig: '',
       members: [member('m1', 'master', more)],
     });
   expect(linesWith({ role: 'candidate' }).problems).toContain('no-leader');
   expect(linesWith({ role: 'candidate', problem: 'nobody leads' }).problems).toBe('');
-  expect(linesWith({ state: 'down' })).toEqual({ problems: '', unchecked: '' });
+  expect(linesWith({ state: 'down' }, nothingChecked)).toEqual({ problems: '', unchecked: '' });
 });

@@ -7,6 +7,7 @@ import type { BackupConfig, MasterConfig } from '../../server/config.ts';
 import type { MachinePaths } from '../install/machine-paths.ts';
 import type { ClusterPaths } from '../local-cluster/paths.ts';
 import type { Cluster } from '../local-cluster/topology.ts';
+import type { MasterStatus } from './master-questions.ts';
 
 /** Each address is host:port. */
 export interface ReachedMaster {
@@ -58,6 +59,8 @@ export interface MachineCluster extends Reached {
 
 export interface RemoteCluster extends Reached {
   readonly kind: 'kubeconfig';
+  /** Returns the status that `masters` got from the kubeconfig's server, which may be a load balancer. */
+  serverStatus?(): Promise<MasterStatus>;
 }
 
 export type ReachedCluster = FolderCluster | MachineCluster | RemoteCluster;

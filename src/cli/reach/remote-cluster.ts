@@ -4,7 +4,7 @@ import { type ClusterAccess, loadKubeconfig } from '../../client/kubeconfig.ts';
 import { CliError } from '../cli-error.ts';
 import { explainFailure, isRefusal } from './explain-failure.ts';
 import type { MasterStatus } from './master-questions.ts';
-import type { ReachedMaster, RemoteCluster } from './reached-cluster.ts';
+import type { RemoteCluster } from './reached-cluster.ts';
 
 const timeoutMs = 5_000;
 
@@ -17,12 +17,14 @@ export function remoteCluster(file: string): RemoteCluster {
     throw new CliError(`cannot read the kubeconfig ${file}`, { cause, exitCode: 2 });
   }
   const { server, serverName: _, namespace: __, ...identity } = access;
-  let masters: Promise<readonly ReachedMaster[]> | undefined;
+  let status: Promise<MasterStatus> | undefined;
+  const serverStatus = () => (status ??= askServer(access, file));
   return {
     kind: 'kubeconfig',
     description: `the cluster at ${server} (${file})`,
     identity,
-    masters: () => (masters ??= askForMasters(access, file)),
+    masters: async () => (await serverStatus()).members!,
+    serverStatus,
     // A credential plugin runs here, for callers that read the token or certificate themselves.
     api: async () => ({ ...access, ...(await access.credentials?.get()) }),
     kubeconfig: file,
@@ -32,12 +34,14 @@ export function remoteCluster(file: string): RemoteCluster {
   };
 }
 
-async function askForMasters(access: ClusterAccess, file: string): Promise<readonly ReachedMaster[]> {
+/** Returns a status that lists at least one master. */
+async function askServer(access: ClusterAccess, file: string): Promise<MasterStatus> {
   const transport = new HttpsTransport(access);
   try {
     const body = await transport.send({ method: 'GET', path: '/debug/status', timeoutMs });
-    const { name, members = [], problem } = JSON.parse(body.toString('utf8')) as MasterStatus;
-    if (members.length > 0) return members;
+    const status = JSON.parse(body.toString('utf8')) as MasterStatus;
+    const { name, members = [], problem } = status;
+    if (members.length > 0) return status;
     throw new CliError(
       problem === undefined
         ? `${name} runs an earlier version of Trimast, which does not list the other masters: run the command on a master`

@@ -1,5 +1,5 @@
 /** Finds a lost quorum, masters that are missing or do not serve, and the masters' own warnings. */
-import type { Check, ObservedMaster } from '../check.ts';
+import { type Check, checkFailed, type ObservedMaster } from '../check.ts';
 import { type Problem, problemOf, type Subject, wholeCluster } from '../problem.ts';
 
 export const masterCheck: Check = {
@@ -31,16 +31,18 @@ const noLeader = problemOf(
 
 export function masterProblems(masters: readonly ObservedMaster[]): Problem[] {
   const seenByLeader = leaderOf(masters)?.status?.problems;
-  const problems = masters.flatMap(({ id, name, status }) => {
+  const problems = masters.flatMap(({ id, name, status, isOutOfReach }) => {
     const subject = masterSubject(name);
     const problem = status?.problem ?? seenByLeader?.[id];
-    if (!status) {
+    if (!status && isOutOfReach && problem === undefined)
+      return checkFailed(`master ${name}`, 'its address cannot be reached from here', 'Run the command on a master');
+    if (!status && !isOutOfReach) {
       const message = `master ${name} does not respond${problem === undefined ? '' : `: ${problem}`}`;
       const remedy = `Start it, or check its network. If it is lost for good, run "trimast member remove ${name}"`;
       return problemOf('master-unreachable', subject, message, remedy);
     }
     if (problem === undefined) return [];
-    const kind = status.problem === undefined ? 'replica-faulty' : 'master-failing';
+    const kind = status?.problem === undefined ? 'replica-faulty' : 'master-failing';
     return problemOf(kind, subject, `master ${name}: ${problem}`, `Read the log of ${name}`);
   });
   return masters.some(({ status }) => status?.leaderId) ? problems : [noLeader, ...problems];
