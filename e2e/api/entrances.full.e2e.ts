@@ -386,7 +386,14 @@ function typedRoute(method: Method, who: readonly Identity[]): Route {
 }
 
 test('the dashboard and registry routes admit only the permitted identities', async () => {
-  const dashboard = ['POST /ui/codes', 'GET /ui/session', 'GET /ui/objects?name=x', 'GET /ui/glance', 'POST /ui/reach'];
+  const dashboard = [
+    'POST /ui/codes',
+    'GET /ui/session',
+    'GET /ui/objects?name=x',
+    'GET /ui/glance',
+    'GET /ui/problems',
+    'POST /ui/reach',
+  ];
   const digest = `sha256:${'0'.repeat(64)}`;
   const repository = (calls: string[], who: readonly Identity[]) =>
     calls.map((call) => httpRoute(call.replace(' ', ' /v2/default/app/'), who));

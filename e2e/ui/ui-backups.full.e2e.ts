@@ -6,6 +6,7 @@ import { volumeBackupDefinitions } from '../../src/api/volume-backups/definition
 import { type BackupStatus, backupApiVersion } from '../../src/api/volume-backups/types.ts';
 import { barriersEverywhere, openBrowser, signIn } from '../support/browser.ts';
 import { Cluster } from '../support/cluster.ts';
+import { problemRows } from '../support/problems.ts';
 
 const cluster = new Cluster();
 let browser: Awaited<ReturnType<typeof openBrowser>>;
@@ -39,7 +40,8 @@ afterAll(async () => {
 
 test("the overview and the claim's page show the current status of volume backups", async () => {
   const page = await signIn(browser, cluster);
-  await page.getByRole('heading', { name: 'No problems' }).waitFor();
+  await page.getByRole('heading', { name: /^(No problems|Problems)$/ }).waitFor();
+  await expect.poll(() => problemRows(page).allTextContents(), polled).toEqual([]);
   // No node runs backups here, so the test writes the statuses. The finalizer keeps the controller from removing the
   // VolumeBackups.
   const backupOf = (name: string) => {

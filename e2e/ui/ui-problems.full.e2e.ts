@@ -3,6 +3,7 @@ import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { barriersEverywhere, openBrowser, signIn } from '../support/browser.ts';
 import { Cluster } from '../support/cluster.ts';
+import { problemRows } from '../support/problems.ts';
 
 const cluster = new Cluster();
 let browser: Awaited<ReturnType<typeof openBrowser>>;
@@ -121,7 +122,7 @@ test('the list of pods shows CPU and memory usage', async () => {
 
 test('the overview has one row per broken workload', async () => {
   await page.goto(`${ui}?namespace=default`);
-  const rows = page.locator('.troubles > li');
+  const rows = problemRows(page);
   await rows.getByText(/^3 pods: /).waitFor(patience);
   const listed = (await rows.getByRole('link').allTextContents()).filter((name) => name !== 'restarted');
   expect(listed.sort()).toEqual(['init', 'mount', 'probe', 'rejected', 'rejected-set']);
