@@ -23,6 +23,7 @@ describe.runIf(canLoadRules)('the kernel', { timeout: 180_000 }, () => {
   it('never receives objects whose rules would exceed the size limits', () => runScenario('oversize'));
   it('admits clients by loadBalancerSourceRanges, or by the annotation if the field is unset', () =>
     runScenario('source-ranges'));
+  it('translates host ports, and loads them whatever text a pod has as hostIP', () => runScenario('host-ports'));
   it('loads generated objects, and passes exactly the packets that "net explain" allows', () =>
     runScenario('generated', 1, 2, 40));
 });

@@ -157,6 +157,16 @@ export const agentSettingFields = {
     meaning: 'Resources reserved for the system and subtracted from allocatable: `{"cpu": "200m", "memory": "500Mi"}`.',
   },
   kubeReserved: { ...amounts, meaning: 'Resources reserved for cluster components and subtracted from allocatable.' },
+  enforceReservedMemory: {
+    type: 'boolean',
+    default: 'false; `init` and `join` write true',
+    meaning: 'Keep pods out of the memory in `systemReserved` and `kubeReserved`, with a limit on their cgroup.',
+  },
+  tuneKernel: {
+    type: 'boolean',
+    default: 'false; `init` and `join` write true',
+    meaning: 'Raise the [kernel settings](../operate/nodes.md#kernel-settings) that a node needs.',
+  },
   reservedSystemCPUs: {
     type: 'text',
     meaning:

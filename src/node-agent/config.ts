@@ -67,6 +67,10 @@ export interface AgentSettings extends ReservationSettings, PolicySettings {
   readonly allowedUnsafeSysctls?: readonly string[];
   /** Processes and threads that one pod may have; 0 = no limit. Default 4096. */
   readonly podPidsLimit?: number;
+  /** Whether the pods' cgroup gets a limit that excludes the reserved memory. Default false. */
+  readonly enforceReservedMemory?: boolean;
+  /** Whether the agent raises host-wide sysctls, unless it shares another host's kernel. Default false. */
+  readonly tuneKernel?: boolean;
   readonly housekeeping?: HousekeepingSettings;
   readonly images?: ImageSettings;
   /** If absent, the log receiver is disabled. */

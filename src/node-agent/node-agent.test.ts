@@ -3,9 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { NodeStatus } from '../api/generated/types/core-v1.ts';
 import { StatusUpdate_Kind } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import { systemClock } from '../lib/clock.ts';
 import { silentLogger } from '../lib/logger.ts';
+import type { HostProblem } from './host/requirement.ts';
 import { hollowMachine } from './node/machine.ts';
 import { type NodeAgent, startNodeAgent } from './node-agent.ts';
 import { Delays } from './runtime/hollow/delays.ts';
@@ -229,4 +231,29 @@ describe('static pods', () => {
     await master.until(() => master.isGone('web'));
     expect(phase('web')).toBeUndefined();
   });
+});
+
+it('reports host problems, and is not Ready for one that blocks all pods only while no pod runs', async () => {
+  const host = { problems: [] as HostProblem[], podsChanged: () => undefined };
+  const agent = await start(new FakeRuntime(Date.now), { host });
+  const conditions = () => {
+    const last = master.updates.findLast(({ kind }) => kind === StatusUpdate_Kind.NODE_STATUS);
+    const all = (last?.object as NodeStatus | undefined)?.conditions ?? [];
+    return all
+      .slice(3)
+      .map(({ type, status, reason }) => `${type} ${status} ${reason}`)
+      .join(', ');
+  };
+  const expectFor = (problems: HostProblem[], expected: string) => {
+    host.problems = problems;
+    agent.hostChanged?.();
+    return master.until(() => conditions() === expected);
+  };
+  const blocking = [{ reason: 'NoImage', message: 'no image', blocksAllPods: true }];
+  await expectFor([{ reason: 'NoDns', message: 'no DNS' }], 'HostProblem True NoDns, Ready True KubeletReady');
+  await expectFor(blocking, 'HostProblem True NoImage, Ready False NoImage');
+  await expectFor([], 'HostProblem False NoHostProblem, Ready True KubeletReady');
+  master.set(testPod());
+  await master.until(() => phase('web') === 'Running');
+  await expectFor(blocking, 'HostProblem True NoImage, Ready True KubeletReady');
 });

@@ -18,7 +18,7 @@ import type {
 import type { RuntimeClass } from '../api/generated/types/node-v1.ts';
 import type { PortReport } from '../api/kinds/service/node-load-balancer.ts';
 import { addressMissingReason } from '../api/node-reasons.ts';
-import type { TypedObject } from '../api/types.ts';
+import { resources, type TypedObject } from '../api/types.ts';
 import type { ContentSource } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -32,6 +32,10 @@ import type { NodeDevices } from './devices/index.ts';
 import type { ExclusiveCpus } from './devices/types.ts';
 import { EventRecorder } from './event-recorder.ts';
 import { NO_PRESSURE } from './eviction/thresholds.ts';
+import { notReadyProblem } from './host/host-condition.ts';
+import type { HostKeeper } from './host/host-keeper.ts';
+import { HostReport } from './host/host-report.ts';
+import type { SandboxState } from './host/requirement.ts';
 import { Housekeeping, type HousekeepingSettings } from './housekeeping/housekeeping.ts';
 import type { LogLinks } from './housekeeping/log-links.ts';
 import type { CredentialProviders } from './images/credential-providers.ts';
@@ -129,6 +133,10 @@ export interface NodeAgentOptions {
   readonly certFile?: string;
   /** Returns a message if something is wrong with the node's address. The node is then not Ready. */
   readonly addressProblem?: () => string | undefined;
+  /** Reconciles what the node needs of its host. Absent on hollow nodes. */
+  readonly host?: Pick<HostKeeper, 'problems' | 'podsChanged'>;
+  /** Returns how much more memory the pods' cgroup allows, or undefined if it has no limit. */
+  readonly podMemoryAvailable?: () => Promise<number | undefined>;
   /** The content of `/configz`. */
   readonly configuration?: object;
   /** Returns the network part of `/metrics`. */
@@ -174,6 +182,10 @@ export interface NodeAgent {
   reportUnreachable(nodes: readonly string[]): void;
   /** Reports which ports of LoadBalancer Services this node serves on its own addresses. */
   reportBalancerPorts(report: PortReport): void;
+  /** Reports the host's current problems at once. */
+  hostChanged?(): void;
+  /** Returns the state of every pod's sandbox. */
+  sandboxes?(): SandboxState[];
   /** Reports the image blobs that this node can serve to other nodes. */
   reportContent(digests: readonly string[]): void;
   /** See {@link Session.findContent}. */
@@ -219,6 +231,7 @@ class RunningNode implements NodeAgent {
   readonly #manifests: ManifestFolder | undefined;
   readonly #mirrors: Mirrors;
   readonly #imageRecords: ImageRecords;
+  readonly #hostReport: HostReport;
   #wanted = new WantedSet();
   #session: Session | undefined;
   #status: NodeStatus;
@@ -240,6 +253,11 @@ class RunningNode implements NodeAgent {
     const { runtime, storage, clock, logger, identity, facts } = options;
     const events = new EventRecorder(identity.name, (event) => this.#session?.sendEvent(event));
     this.#events = events;
+    this.#hostReport = new HostReport({
+      clock,
+      readNode: async () => this.api.get<Node>(resources.nodes, { name: identity.name }),
+      onChange: () => this.hostChanged(),
+    });
     const recordEvent: WorkerContext['recordEvent'] = (pod, type, reason, message, container) => {
       // A hollow node does not really pull, create or start anything, so it records only warnings.
       if (runtime.kind === 'hollow' && type === 'Normal') return;
@@ -341,11 +359,13 @@ class RunningNode implements NodeAgent {
         if (known) this.#session?.sendPodStatus(known, status, canWait);
         terminations?.note(pod, status);
         options.logs?.podChanged(pod.metadata.uid);
+        options.host?.podsChanged();
         this.#pods.changed(pod.metadata.uid);
       },
       gone: (pod) => {
         terminations?.forget(pod.metadata.uid);
         options.policies?.release(pod.metadata.uid);
+        options.host?.podsChanged();
         if (!isStatic(pod)) this.#session?.sendPodGone(pod);
       },
       runtimeHandler: (pod) =>
@@ -404,6 +424,7 @@ class RunningNode implements NodeAgent {
         stats: this.#stats,
         workers: this.#pods.workers,
         cgroups: options.cgroups,
+        podMemoryAvailable: options.podMemoryAvailable,
         onProcessLimit: (pod, message) => recordEvent(pod, 'Warning', 'ProcessLimitReached', message),
         onImages: (ids, listedAtMs) => this.#imageRecords.keepOnly(ids, listedAtMs),
         wasPulled: (id) => this.#imageRecords.wasPulled(id),
@@ -497,6 +518,14 @@ class RunningNode implements NodeAgent {
     if (JSON.stringify(report) === JSON.stringify(before)) return;
     this.#balancerPorts = report;
     this.#checkHealthIn(0);
+  }
+
+  hostChanged(): void {
+    this.#checkHealthIn(0);
+  }
+
+  sandboxes(): SandboxState[] {
+    return [...this.#pods.workers.values()].map(({ sandbox }) => sandbox);
   }
 
   #devicesChanged(): void {
@@ -636,6 +665,7 @@ class RunningNode implements NodeAgent {
       ...health,
       volumesInUse: this.#volumesInUse,
       balancerPorts: this.#balancerPorts,
+      hostProblems: this.#options.host && this.#hostReport.of(this.#options.host.problems),
       devices: this.#options.devices?.amounts(),
     };
     const status = nodeStatus(this.#identity(), now, this.#status, nowMs);
@@ -676,7 +706,9 @@ class RunningNode implements NodeAgent {
     const health = await this.#runtimeHealth();
     if (this.#shutdownAtMs !== undefined) return { ...health, notReady: SHUTTING_DOWN };
     const message = this.#options.addressProblem?.();
-    return message === undefined ? health : { ...health, notReady: { reason: addressMissingReason, message } };
+    if (message !== undefined) return { ...health, notReady: { reason: addressMissingReason, message } };
+    const problems = this.#options.host?.problems ?? [];
+    return { ...health, notReady: health.notReady ?? notReadyProblem(problems, () => this.sandboxes()) };
   }
 
   async #runtimeHealth(): Promise<NodeHealth> {

@@ -86,6 +86,8 @@ export function nodeCertificateName(name: string): string {
 export function renderWorker(paths: MachinePaths, worker: WorkerDescription): AgentConfig {
   const certificate = `${paths.pkiDir}/${nodeCertificateName(worker.name)}`;
   return {
+    enforceReservedMemory: true,
+    tuneKernel: true,
     ...worker.settings,
     nodeName: worker.name,
     dataDir: paths.agentData,

@@ -186,6 +186,16 @@ describe('Nftables', () => {
     expect(scripts).toHaveLength(1);
   });
 
+  it('lists a table as stale from a failed update until one succeeds', async () => {
+    fail = new Error('syntax error');
+    const done = nft.set(table({ a: { rules: ['drop'] } }));
+    await turns();
+    expect(nft.staleTables()).toEqual([{ table: 'ip t', error: 'syntax error' }]);
+    clock.advance(500);
+    await done;
+    expect(nft.staleTables()).toEqual([]);
+  });
+
   it('reports a rejected table, and applies a newer state without waiting for the retry delay', async () => {
     fail = new Error('syntax error');
     await new Promise<void>((resolve) => void nft.set(table({ a: { rules: ['nonsense'] } }), resolve));

@@ -47,6 +47,8 @@ interface Kept {
   notBeforeMs: number;
   retryMs: number;
   waiting: (() => void)[];
+  /** The error of the last update, if it failed. */
+  error?: string | undefined;
   /** The callback that was passed with `wanted`. It is called at most once. */
   onRefused?: (() => void) | undefined;
 }
@@ -121,6 +123,11 @@ export class Nftables {
     return this.#tables.get(`${family} ${name}`)?.applied;
   }
 
+  /** Returns the tables whose last update failed, as `family name`. */
+  staleTables(): { table: string; error: string }[] {
+    return [...this.#tables].flatMap(([table, { error }]) => (error === undefined ? [] : [{ table, error }]));
+  }
+
   /** Stops reconciling. The rules remain in the kernel. */
   stop(): void {
     this.#stopped = true;
@@ -159,6 +166,7 @@ export class Nftables {
       if (lines.length > 0) await command.apply(`${lines.join('\n')}\n`);
       if (kept.disturbances === disturbances) kept.applied = wanted;
       kept.retryMs = 0;
+      kept.error = undefined;
       logger.debug({ table: name, commands: lines.length, ms: clock.monotonicMs() - beganMs }, 'rules applied');
       if (repairing) {
         kept.repairing = kept.disturbances !== disturbances;
@@ -173,6 +181,7 @@ export class Nftables {
       const again = applied !== undefined || kept.wanted !== wanted;
       kept.applied = undefined;
       kept.dirty = true;
+      kept.error = (error as Error).message;
       kept.waiting = [...waiting, ...kept.waiting];
       kept.retryMs = again ? 0 : Math.min(lastRetryMs, Math.max(firstRetryMs, kept.retryMs * 2));
       kept.notBeforeMs = clock.monotonicMs() + kept.retryMs;

@@ -22,6 +22,8 @@ import { silentLogger as logger } from '../../lib/logger.ts';
 import { Prng } from '../../lib/prng.ts';
 import { judge } from '../explain/judge.ts';
 import { createNftCommand, Nftables } from '../nftables/index.ts';
+import { withHostPorts } from '../pods/host-ports.ts';
+import { masquerade } from '../pods/masquerade.ts';
 import { compilePolicy } from '../policies/compile.ts';
 import { PolicyEnforcer } from '../policies/enforcer.ts';
 import { policyPod } from '../policies/planner.ts';
@@ -132,6 +134,39 @@ function publish(host: number, spec: ServiceSpec = {}, annotations = {}, targetP
 const client = '198.51.100.1';
 
 const scenarios: Record<string, (...numbers: number[]) => Promise<void>> = {
+  async 'host-ports'() {
+    const hostIps = [
+      '',
+      '0.0.0.0',
+      '192.0.2.1',
+      '::',
+      '2001:DB8::1',
+      '::ffff:192.0.2.1',
+      'fe80::1%lo',
+      'not an address',
+    ];
+    const ports = hostIps.flatMap((hostIp, index) =>
+      ['10.1.9.9', 'fd00::9'].flatMap((podIp) =>
+        ['TCP', 'UDP', 'SCTP'].map((protocol) => ({
+          protocol,
+          hostIp,
+          hostPort: 100 + index,
+          podIp,
+          containerPort: serverPort,
+        })),
+      ),
+    );
+    await loaded(common.nftables.set(withHostPorts(masquerade(['10.1.0.0/16'], []), ports)));
+    const reached = async (address: string) => {
+      const found: string[] = [];
+      for (const [index, hostIp] of hostIps.entries())
+        if (await arrives(client, address, 100 + index)) found.push(hostIp);
+      return found;
+    };
+    assert.deepEqual(await reached('192.0.2.1'), ['', '0.0.0.0', '192.0.2.1']);
+    assert.deepEqual(await reached('192.0.2.2'), ['', '0.0.0.0']);
+  },
+
   async 'long-lists'() {
     const except = Array.from({ length: 5_000 }, (_, i) => `198.18.${i >> 6}.${(i & 63) * 4}/31`);
     put('networkpolicies', policyOf('a', 'long', [{ to: [{ ipBlock: { cidr: '0.0.0.0/0', except } }] }]));

@@ -62,6 +62,8 @@ export interface CgroupsOptions {
   readonly hugePages?: readonly HugePagePool[];
   /** A pod with exclusive CPUs gets no CPU quota. */
   readonly hasExclusiveCpus?: (podUid: string) => boolean;
+  /** Whether the memory limit on all pods is left as it is, because its owner is elsewhere. Otherwise it is lifted. */
+  readonly keepsMemoryLimit?: boolean;
   /** The mount point of the cgroup file system. Default /sys/fs/cgroup. */
   readonly root?: string;
 }
@@ -101,7 +103,8 @@ class Cgroups implements PodCgroups {
     const { parent, nodeCpuMilli } = this.#options;
     const none = { cpuQuotaUs: 0, memoryBytes: 0, pids: 0 };
     if (this.#isV2) await this.#delegateDownTo(parent);
-    await this.#create(podsCgroup(parent), { ...none, cpuShares: cpuShares(nodeCpuMilli) });
+    const memoryBytes = (this.#options.keepsMemoryLimit && (await this.#memoryLimitOf(podsCgroup(parent)))) || 0;
+    await this.#create(podsCgroup(parent), { ...none, memoryBytes, cpuShares: cpuShares(nodeCpuMilli) });
     await this.#create(classCgroup(parent, 'Burstable'), { ...none, cpuShares: cpuShares(0) });
     await this.#create(classCgroup(parent, 'BestEffort'), { ...none, cpuShares: cpuShares(0) });
   }
@@ -154,8 +157,11 @@ class Cgroups implements PodCgroups {
     return text === undefined ? undefined : { current: Number(text), limit };
   }
 
-  async memoryLimit(pod: WantedPod, containerId = ''): Promise<number | undefined> {
-    const folder = join(this.parentOf(pod), containerId);
+  memoryLimit(pod: WantedPod, containerId = ''): Promise<number | undefined> {
+    return this.#memoryLimitOf(join(this.parentOf(pod), containerId));
+  }
+
+  async #memoryLimitOf(folder: string): Promise<number | undefined> {
     const path = this.#isV2 ? join(folder, 'memory.max') : join('memory', folder, 'memory.limit_in_bytes');
     const limit = Number((await readFile(join(this.#root, path), 'utf8').catch(() => 'max')).trim());
     return Number.isSafeInteger(limit) ? limit : undefined;

@@ -5,9 +5,13 @@ import type { Signal } from './thresholds.ts';
 
 /**
  * `imagePath` is a path on the image file system. If it is undefined or cannot be read, the `imagefs` signals are
- * omitted.
+ * omitted. `podMemoryBytes` is what the limit on all pods still allows; it counts if the host has more available.
  */
-export async function readSignals(dataDir: string, imagePath: string | undefined): Promise<Signal[]> {
+export async function readSignals(
+  dataDir: string,
+  imagePath: string | undefined,
+  podMemoryBytes = Number.POSITIVE_INFINITY,
+): Promise<Signal[]> {
   const [memory, disk, processes] = await Promise.all([readMachineMemory(), fileSystemUsage(dataDir), readProcesses()]);
   const images = imagePath === undefined ? undefined : await fileSystemUsage(imagePath).catch(() => undefined);
   const fileSystem = (name: 'nodefs' | 'imagefs', of: typeof disk): Signal[] => [
@@ -15,7 +19,11 @@ export async function readSignals(dataDir: string, imagePath: string | undefined
     { name: `${name}.inodesFree`, available: of.inodesFree, capacity: of.inodes },
   ];
   return [
-    { name: 'memory.available', available: memory.availableBytes, capacity: memory.totalBytes },
+    {
+      name: 'memory.available',
+      available: Math.min(memory.availableBytes, podMemoryBytes),
+      capacity: memory.totalBytes,
+    },
     ...fileSystem('nodefs', disk),
     ...(images ? fileSystem('imagefs', images) : []),
     { name: 'pid.available', available: processes.max - processes.current, capacity: processes.max },

@@ -61,6 +61,8 @@ export interface HousekeepingOptions {
   /** Whether the agent pulled the image with this ID. */
   readonly wasPulled: (id: string) => boolean;
   readonly cgroups: ProcessLimitsOptions['cgroups'];
+  /** Returns how much more memory the pods' cgroup allows, or undefined if it has no limit. */
+  readonly podMemoryAvailable?: (() => Promise<number | undefined>) | undefined;
   /** Called when a pod is at or near its process limit. */
   readonly onProcessLimit: ProcessLimitsOptions['onFull'];
   readonly clock: Clock;
@@ -107,7 +109,7 @@ export class Housekeeping {
       ...settings,
       thresholds: settings.evictionHard ?? DEFAULT_THRESHOLDS,
       holdMs: (settings.evictionPressureTransitionSeconds ?? DEFAULT_HOLD_MS / 1000) * 1000,
-      signals: () => readSignals(dataDir, this.#images.path),
+      signals: async () => readSignals(dataDir, this.#images.path, await options.podMemoryAvailable?.()),
       pods: () => workers.values(),
       usage: async (pod) => {
         const worker = workers.get(pod.metadata.uid);

@@ -106,15 +106,19 @@ export async function buildBusyboxImage(outDir: string, program: string): Promis
 
 /**
  * Writes `pause.tar` into `outDir`, and returns its path. `catatonit` replaces the built-in pause program. The host's
- * catatonit is used on an architecture that has no built-in one.
+ * catatonit is used on an architecture that has no built-in one. `moreFiles` go into the program's layer.
  */
-export async function buildPauseImage(outDir: string, catatonit?: string): Promise<string> {
+export async function buildPauseImage(
+  outDir: string,
+  catatonit?: string,
+  moreFiles: readonly TarEntry[] = [],
+): Promise<string> {
   const builtIn = catatonit === undefined ? pauseProgram() : undefined;
   const program = builtIn ?? (await readProgram(catatonit ?? '/usr/bin/catatonit', 'catatonit'));
   await makeDirectory(outDir, 0o777);
   return writeArchive(join(outDir, 'pause.tar'), {
     reference: PAUSE_IMAGE,
-    files: [{ kind: 'file', name: 'pause', data: program, mode: 0o755 }],
+    files: [{ kind: 'file', name: 'pause', data: program, mode: 0o755 }, ...moreFiles],
     entrypoint: ['/pause', '-P'],
     user: '65535:65535',
   });

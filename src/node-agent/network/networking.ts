@@ -12,14 +12,17 @@ import type { Claim } from '../../network/addresses/claims.ts';
 import { FirewallKeeper } from '../../network/firewall/keeper.ts';
 import type { FirewallStatus } from '../../network/firewall/types.ts';
 import { createNftCommand, Nftables } from '../../network/nftables/index.ts';
-import type { Overlay, Route } from '../../network/pods/plan.ts';
+import { masqueradeTableName } from '../../network/pods/masquerade.ts';
+import { internalAddresses, type Overlay, type Route } from '../../network/pods/plan.ts';
 import { PolicyEnforcer } from '../../network/policies/index.ts';
 import { policyTableName } from '../../network/policies/planner.ts';
 import type { OnProblem } from '../../network/problems.ts';
+import { UdpFlows } from '../../network/services/conntrack.ts';
 import { ServiceProxy, servicesTable } from '../../network/services/index.ts';
 import { NetworkView } from '../../network/view.ts';
 import type { EncryptionStatus } from '../../network/wireguard/status.ts';
 import { dataPaths } from '../data-paths.ts';
+import type { HostNetwork } from '../host/network.ts';
 import type { MasterList } from '../session/master-list.ts';
 import { createAskNode } from './addresses/ask-node.ts';
 import { Announcer, isLentAddress } from './announcer.ts';
@@ -37,8 +40,6 @@ import { Routers } from './routers.ts';
 /** Changes of links, addresses, routes and rules within this time are handled together. */
 const settleMs = 50;
 const tableCheckMs = 2_000;
-/** The interval at which the host's resolvers and forwarding sysctls are checked. */
-const hostCheckMs = 5_000;
 /**
  * The API server's default port. It is opened in the host firewall, because pod traffic to a master on the same host
  * arrives from the pods' own addresses.
@@ -101,6 +102,8 @@ export interface Networking {
   /** The node's single nftables manager, through which every component sets its tables. */
   readonly nftables: Nftables;
   readonly policies: PolicyEnforcer | undefined;
+  /** The checks and repairs that the keeper of the host calls periodically. */
+  readonly host: HostNetwork;
   /** Resolves once a new pod can no longer send unencrypted traffic that should be encrypted. */
   readonly guarded: Promise<void>;
   encryption(): EncryptionStatus;
@@ -140,9 +143,12 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
     routedAddresses: () => routers.addressCount,
   });
   const onFailed = (table: string) => metrics.failed(table);
+  const udpFlows = new UdpFlows(logger);
   const tableRepaired = (table: string) => {
     metrics.repaired(table);
     onRepaired(`table ${table}`);
+    if (table === `inet ${masqueradeTableName}`)
+      udpFlows.changed(pods.table.untranslatedFlows(internalAddresses(view.nodes.get(nodeName) ?? {})));
   };
   const command = await createNftCommand(dataDir);
   const nftables = new Nftables({ command, clock, logger, onRepaired: tableRepaired, onFailed });
@@ -180,7 +186,7 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
         nodeName,
         view,
         nftables,
-        ready: Promise.race([feed.live, tableMissing(nftables, clock)]),
+        ready: liveOrTableMissing(feed.live, nftables, clock),
         ownDns: options.clusterDns,
         onSync: (ms) => metrics.synced(ms),
         onPorts: (report) => options.onBalancerPorts?.(report),
@@ -225,18 +231,9 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
   });
   if (!proxy) for (const family of ['ip', 'ip6'] as const) await nftables.remove(family, servicesTable);
   if (!policies) await nftables.remove('inet', policyTableName);
+  await pods.table.start();
   await feed.start();
   await dns?.start();
-  const checkHost = () => {
-    cancelHostCheck = clock.setTimer(hostCheckMs, checkHost);
-    try {
-      pods.checkForwarding();
-      dns?.setServers(dnsServers(options.dns ?? {}, options.nameservers, options.clusterDns).servers);
-    } catch (err) {
-      logger.warn({ err }, "cannot check the host's resolvers and forwarding settings");
-    }
-  };
-  let cancelHostCheck = clock.setTimer(hostCheckMs, checkHost);
   let cancelCheck: (() => void) | undefined;
   const stopMonitor = monitorIp(['link', 'address', 'route', 'rule'], options, (line) => {
     // Ignores the frequent changes of pod links, and the agent's own address renewals.
@@ -252,6 +249,18 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
     view,
     nftables,
     policies,
+    host: {
+      followResolvers() {
+        if (!dns) return false;
+        const { servers } = dnsServers(options.dns ?? {}, options.nameservers, options.clusterDns);
+        dns.setServers(servers);
+        return servers.length === 0 && options.dns?.servers === undefined;
+      },
+      checkForwarding: () => pods.checkForwarding(),
+      podNetworkFailure: () => pods.failure,
+      staleTables: () => nftables.staleTables(),
+      setHostPorts: (ports, isComplete) => pods.table.setHostPorts(ports, isComplete),
+    },
     guarded: encryption.guarded,
     encryption: () => encryption.status,
     answerClaims: (claims) => announcer.answer(claims),
@@ -261,7 +270,6 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
     withdrawRoutes: () => routers.leave(),
     async stop() {
       stopMonitor();
-      cancelHostCheck();
       cancelCheck?.();
       neighbours.stop();
       proxy?.stop();
@@ -277,15 +285,17 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
 }
 
 /**
- * Polls until the kernel has no IPv4 Service table or the check fails. Rules from the cached view are then better than
- * none.
+ * Resolves once the view is live, or earlier if the kernel has no IPv4 Service table or the check fails. Rules from the
+ * cached view are then better than none. Each check starts a program, so polling ends with the wait.
  */
-async function tableMissing(nftables: Nftables, clock: Clock): Promise<void> {
-  for (;;) {
-    const there = await nftables.isPresent('ip', servicesTable).catch(() => false);
-    if (!there) return;
-    await new Promise<void>((resolve) => clock.setTimer(tableCheckMs, resolve));
-  }
+async function liveOrTableMissing(live: Promise<void>, nftables: Nftables, clock: Clock): Promise<void> {
+  let isLive = false;
+  const poll = async () => {
+    while (!isLive && (await nftables.isPresent('ip', servicesTable).catch(() => false)))
+      await new Promise<void>((resolve) => clock.setTimer(tableCheckMs, resolve));
+  };
+  await Promise.race([live, poll()]);
+  isLive = true;
 }
 
 /** Whether the line is about the host end of a pod's veth pair, as CNI plugins name it. */

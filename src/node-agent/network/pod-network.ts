@@ -5,14 +5,15 @@
  * left to another plugin, unless the cluster encrypts pod traffic, which another plugin would carry unencrypted.
  */
 
-import { type FSWatcher, readFileSync, watch } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../lib/clock.ts';
 import { replaceFile } from '../../lib/fs/durable-file.ts';
+import { watchDirectory } from '../../lib/fs/watch-directory.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Nftables } from '../../network/nftables/index.ts';
-import { masquerade, masqueradeTableName } from '../../network/pods/masquerade.ts';
+import { masquerade } from '../../network/pods/masquerade.ts';
 import {
   cniConfig,
   type Link,
@@ -35,6 +36,7 @@ import type { NetworkView } from '../../network/view.ts';
 import type { Encryption } from './encryption.ts';
 import { forwardIPv6 } from './forward-ipv6.ts';
 import { type IpLink, ip, ipBatch, ipJson } from './ip.ts';
+import { MasqueradeTable } from './masquerade-table.ts';
 
 const configName = '10-trimast.conflist';
 /**
@@ -70,6 +72,7 @@ export interface PodNetworkOptions {
 }
 
 export class PodNetwork {
+  readonly table: MasqueradeTable;
   readonly #options: PodNetworkOptions;
   /**
    * Keys of the routes, tunnel and forwarding setting already applied, so that applying one again counts as a repair.
@@ -84,10 +87,12 @@ export class PodNetwork {
   #hasLoggedForeign = false;
   #hasLeft = false;
   #failures = 0;
-  #configs: FSWatcher | undefined;
+  #failure: string | undefined;
+  #stopWatching: (() => void) | undefined;
 
   constructor(options: PodNetworkOptions) {
     this.#options = options;
+    this.table = new MasqueradeTable(options.nftables, options.clock);
     options.view.subscribe((changes, complete) => {
       // Waits for the complete view, because an incomplete set of nodes would remove the routes to the missing ones.
       if (complete && changes.some(({ resource }) => resource === 'nodes')) this.check();
@@ -99,6 +104,11 @@ export class PodNetwork {
     return this.#plan?.routes ?? [];
   }
 
+  /** The error of the last reconciliation, if it failed. */
+  get failure(): string | undefined {
+    return this.#failure;
+  }
+
   /** Schedules a reconciliation, unless the view is still incomplete. */
   check(): void {
     if (!this.#options.view.complete) return;
@@ -108,16 +118,19 @@ export class PodNetwork {
 
   /**
    * Schedules a reconciliation if IP forwarding has been turned off. `sysctl --system` does that on hardened hosts,
-   * which disconnects the pods.
+   * which disconnects the pods. Returns the sysctls that are off.
    */
-  checkForwarding(): void {
-    if (this.#plan && !this.#hasLeft && forwardingTurnedOff(this.#plan).length > 0) this.check();
+  checkForwarding(): string[] {
+    const off = this.#plan && !this.#hasLeft ? forwardingTurnedOff(this.#plan) : [];
+    if (off.length > 0) this.check();
+    return off;
   }
 
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#cancelTimer?.();
-    this.#configs?.close();
+    this.#stopWatching?.();
+    this.table.stop();
     await this.#running;
   }
 
@@ -138,10 +151,12 @@ export class PodNetwork {
       try {
         await this.#apply();
         this.#failures = 0;
+        this.#failure = undefined;
       } catch (error) {
         this.#options.logger.error({ err: error }, 'cannot configure the pod network, will retry');
         this.#dirty = true;
         this.#failures++;
+        this.#failure = (error as Error).message;
         return;
       }
     }
@@ -150,13 +165,14 @@ export class PodNetwork {
   /** Watches the directory, because third-party CNI configurations are added and removed by their own pods. */
   #followConfigs(): void {
     const { cniConfDir, logger } = this.#options;
-    this.#configs ??= watch(cniConfDir, () => this.check()).on('error', (error) => {
-      logger.warn({ err: error }, 'cannot watch the CNI configuration directory; changes to it will be noticed late');
+    this.#stopWatching ??= watchDirectory(cniConfDir, () => this.check(), {
+      onPolling: (err) =>
+        logger.warn({ err }, 'cannot watch the CNI configuration directory; changes to it will be noticed late'),
     });
   }
 
   async #apply(): Promise<void> {
-    const { view, nodeName, overlay, clusterDns: dns, nftables, encryption, logger } = this.#options;
+    const { view, nodeName, overlay, clusterDns: dns, encryption, logger } = this.#options;
     await mkdir(this.#options.cniConfDir, { recursive: true });
     this.#followConfigs();
     const isEncrypted = encryption.isOn;
@@ -183,7 +199,7 @@ export class PodNetwork {
     for (const problem of plan.problems)
       this.#first(`problem ${problem}`) &&
         logger.warn({ problem }, 'the pod network cannot reach the pods of another node');
-    void nftables.set(masquerade(plan.ranges, view.nodes.values()));
+    this.table.set(masquerade(plan.ranges, view.nodes.values()));
     const repaired = [...(await this.#tunnel(plan, links)), ...(await this.#routes(plan))];
     if (!this.#first('forwarding')) repaired.push(...forwardingTurnedOff(plan));
     await this.#configureCni(plan);
@@ -281,13 +297,13 @@ export class PodNetwork {
 
   /** Removes the built-in pod network, because another CNI plugin has taken over. */
   async #leave(): Promise<void> {
-    const { cniConfDir, nftables } = this.#options;
+    const { cniConfDir } = this.#options;
     this.#options.onRanges([]);
     this.#plan = undefined;
     await rm(join(cniConfDir, configName), { force: true });
     if (this.#hasLeft) return;
     this.#applied.clear();
-    await nftables.remove('inet', masqueradeTableName);
+    await this.table.remove();
     for (const family of ['-4', '-6']) await ip(family, 'route', 'flush', 'proto', String(routeProtocol));
     if ((await readLinks()).some(({ ifname }) => ifname === tunnelName)) await ip('link', 'delete', tunnelName);
     this.#hasLeft = true;

@@ -5,6 +5,8 @@ import { type PortReport, reportToCondition } from '../../api/kinds/service/node
 import { type Resources, toResources } from '../../api/meta/pod-resources.ts';
 import { canonicalQuantity } from '../../api/meta/quantity.ts';
 import type { DeviceAmounts } from '../devices/types.ts';
+import { hostCondition } from '../host/host-condition.ts';
+import type { HostProblem } from '../host/requirement.ts';
 import type { FieldContext } from '../pod/fields.ts';
 import { rfc3339 } from '../pod/status.ts';
 import type { RuntimeHandler } from '../runtime/runtime.ts';
@@ -40,6 +42,8 @@ export interface NodeHealth {
   readonly devices?: DeviceAmounts | undefined;
   /** Undefined until a LoadBalancer Service has requested a port on this node. */
   readonly balancerPorts?: PortReport | undefined;
+  /** Undefined on a node that has never had such a problem. */
+  readonly hostProblems?: readonly HostProblem[] | undefined;
 }
 
 /** Returns the CPU, memory and ephemeral storage that are available to pods. */
@@ -156,6 +160,7 @@ function conditions(health: NodeHealth): NodeCondition[] {
     pressure('DiskPressure', health.diskPressure),
     pressure('PIDPressure', health.pidPressure),
     ...(health.balancerPorts ? [reportToCondition(health.balancerPorts)] : []),
+    ...(health.hostProblems ? [hostCondition(health.hostProblems)] : []),
     health.notReady
       ? { type: 'Ready', status: 'False', ...health.notReady }
       : { type: 'Ready', status: 'True', reason: 'KubeletReady', message: 'kubelet is posting ready status' },

@@ -23,6 +23,16 @@ export interface Reserved {
   readonly diskBytes: number;
 }
 
+/**
+ * Returns the limit on the memory of all pods together, or undefined if no memory is reserved. The eviction threshold
+ * lies below it, so that pods are evicted before the kernel kills any. @throws Error for an invalid quantity
+ */
+export function podsMemoryLimit(machine: Machine, settings: ReservationSettings): number | undefined {
+  const withoutThresholds = (of: ReservationSettings) => reservedOf(machine, of, {}).memoryBytes;
+  const reservedBytes = withoutThresholds(settings);
+  return reservedBytes > withoutThresholds({}) ? machine.memoryBytes - reservedBytes : undefined;
+}
+
 /** @throws Error for an invalid quantity */
 export function reservedOf(
   machine: Machine,

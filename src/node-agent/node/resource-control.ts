@@ -13,6 +13,8 @@ export interface ResourceControlOptions {
   readonly machine: Machine;
   readonly cgroupParent: string;
   readonly podPidsLimit: number;
+  /** Whether an existing memory limit on all pods stays. */
+  readonly keepsMemoryLimit?: boolean;
   /** The file that stores the CPU assignments of the static CPU policy. */
   readonly cpusFile: string;
   readonly logger: Logger;
@@ -34,6 +36,7 @@ export async function startResourceControl(
     podPidsLimit,
     nodeCpuMilli: machine.cpus * 1000,
     hugePages,
+    keepsMemoryLimit: options.keepsMemoryLimit === true,
     hasExclusiveCpus: (podUid) => cpus?.hasExclusiveCpus(podUid) === true,
   });
   const features = readCgroupFeatures(podsCgroup(parent));

@@ -102,7 +102,7 @@ export function hasOnlyOwnGroups(pod: WantedPod): boolean {
   return pod.spec.securityContext?.supplementalGroupsPolicy === 'Strict';
 }
 
-function portMappings(pod: WantedPod): PortMapping[] {
+export function portMappings(pod: WantedPod): PortMapping[] {
   const mappings: PortMapping[] = [];
   for (const container of pod.spec.containers) {
     for (const port of container.ports ?? []) {

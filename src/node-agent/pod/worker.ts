@@ -6,6 +6,7 @@
  */
 import { hash } from 'node:crypto';
 import type { PodStatus } from '../../api/generated/types/core-v1.ts';
+import type { SandboxState } from '../host/requirement.ts';
 import { podWorked } from '../stats/agent-metrics.ts';
 import { retryDelayMs } from './back-off.ts';
 import { containerHash } from './container-spec.ts';
@@ -15,7 +16,7 @@ import type { WorkerContext } from './context.ts';
 import { CurrentPod } from './current-pod.ts';
 import { withoutCutOffStarts } from './cut-off-start.ts';
 import { lostRuns } from './lost-runs.ts';
-import { PodObserver, type RuntimeObservation } from './observer.ts';
+import { NOTHING_OBSERVED, PodObserver, type RuntimeObservation } from './observer.ts';
 import { isReplacing, plan, type Step, type StepOf } from './plan.ts';
 import { PodCpus } from './pod-cpus.ts';
 import { PodEnding } from './pod-ending.ts';
@@ -127,6 +128,15 @@ export class PodWorker {
   /** The last observation of the runtime. */
   get seen(): RuntimeObservation {
     return this.#pod.seen;
+  }
+
+  get sandbox(): SandboxState {
+    const { pod, seen } = this;
+    const isRunning = seen.sandboxes[0]?.ready === true;
+    const { failure } = this.#sandbox;
+    const isFailing = !isRunning && !this.#ending.current && failure?.reason === 'FailedCreatePodSandBox';
+    const ips = pod.spec.hostNetwork ? [] : seen.ips;
+    return { pod, isObserved: seen !== NOTHING_OBSERVED, isRunning, ips, failure: isFailing ? failure : undefined };
   }
 
   /** Takes a newer version of the same pod (same UID). */

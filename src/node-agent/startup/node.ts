@@ -6,6 +6,7 @@ import { missingAddressProblem } from '../../lib/net/own-address.ts';
 import { policyPod } from '../../network/policies/index.ts';
 import type { AgentConfig } from '../config.ts';
 import { NodeDevices } from '../devices/index.ts';
+import type { HostKeeper } from '../host/host-keeper.ts';
 import { LogLinks } from '../housekeeping/log-links.ts';
 import { cniPathOnNode, standardCni } from '../network/cni-paths.ts';
 import type { Networking } from '../network/networking.ts';
@@ -29,6 +30,7 @@ import type { NodeVolumes } from './volumes.ts';
 export interface NodeParts extends NodeResources, NodeVolumes, Logging, ImageServices {
   readonly credentialProviders: NodeAgentOptions['credentialProviders'];
   readonly hostDns: HostDns;
+  readonly host: HostKeeper;
   readonly networking: Networking;
   readonly disks: Disks;
   readonly projections: Projections;
@@ -79,6 +81,8 @@ export async function startNode(context: StartContext, parts: NodeParts): Promis
     configuration: kubeletConfiguration(config, podPidsLimit),
     certFile: config.tls.certFile,
     addressProblem: () => missingAddressProblem(config.address),
+    host: parts.host,
+    podMemoryAvailable: async () => parts.memory?.availableBytes(),
     cgroups,
     services: () => (networking.view.complete ? networking.view.services.values() : undefined),
     allowedUnsafeSysctls: config.allowedUnsafeSysctls ?? [],

@@ -3,6 +3,8 @@
 import type { Logger } from '../../lib/logger.ts';
 import { keepCertificates } from '../../pki/renewal/keeper.ts';
 import type { AgentConfig } from '../config.ts';
+import { HostKeeper } from '../host/host-keeper.ts';
+import { hostRequirements } from '../host/requirements.ts';
 import { readProviders } from '../images/credential-providers.ts';
 import type { NodeAgent } from '../node-agent.ts';
 import { HostDns } from '../pod/host-dns.ts';
@@ -57,6 +59,7 @@ async function startParts(
   await new MemoryFolder(paths.secrets, createMounter()).ensureMounted();
   const networking = await startNetwork(context, hostDns, onUnreachable);
   const nodeResources = await startResources(context);
+  const host = await startHostKeeper(context, { networking, ...nodeResources });
   const volumes = await startVolumes(context, nodeResources);
   const logging = await startLogging(context, networking);
   const disks = await startDisks(config, volumes.kubelet, logger);
@@ -70,11 +73,25 @@ async function startParts(
     ...imageServices,
     credentialProviders,
     hostDns,
+    host,
     networking,
     disks,
     projections,
     revocations,
   };
+}
+
+/** Resolves after the first reconciliation, so that limits are in place before the first pod starts. */
+async function startHostKeeper(
+  { config, runtime, agent, clock, logger }: StartContext,
+  { networking, memory }: Pick<NodeParts, 'networking' | 'memory'>,
+): Promise<HostKeeper> {
+  const sandboxes = () => agent()?.sandboxes?.();
+  const { socket } = runtime;
+  const requirements = hostRequirements({ config, socket, network: networking.host, memory, sandboxes, logger });
+  const keeper = new HostKeeper({ requirements, clock, logger, onChange: () => agent()?.hostChanged?.() });
+  await keeper.start();
+  return keeper;
 }
 
 /** Returns the function that stops the renewals. */
@@ -114,6 +131,7 @@ async function stopNode(context: StartContext, parts: NodeParts, running: Runnin
     logger,
   });
   stopKeeping();
+  parts.host.stop();
   await server.close();
   await volumeJobs?.stop();
   drivers.stop();

@@ -13,3 +13,10 @@ test('only the empty CNI result files of the given sandbox are removed', async (
   expect(readdirSync(directory).sort()).toEqual(['cni-loopback-ab-lo', 'trimast-abc-eth0']);
   expect(await removeEmptyCniResults('ab', directory)).toBe(false);
 });
+
+test('a CNI result file that holds only zeros counts as empty', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'cni-results-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  writeFileSync(join(directory, 'trimast-ab-eth0'), Buffer.alloc(100));
+  expect(await removeEmptyCniResults('ab', directory)).toBe(true);
+});

@@ -147,7 +147,9 @@ class CriRuntime implements Runtime {
       this.#restoringImage ??= restoreSandboxImage(this.#socket).finally(() => {
         this.#restoringImage = undefined;
       });
-      await this.#restoringImage;
+      await this.#restoringImage.catch((cause: Error) => {
+        throw new RuntimeError('failed', `the sandbox image ${PAUSE_IMAGE} is missing: ${cause.message}`, { cause });
+      });
       return this.#runSandbox(spec);
     }
   }
