@@ -125,8 +125,9 @@ test(
     for (const host of [machine.address, '127.0.0.1']) expect(await until(get(host))).toBe('ported\n');
     const outside = await machines.client('busybox', 'wget', '-qO-', `http://${machine.address}:8081`);
     expect(outside.stdout).toBe('ported\n');
-    for (const from of ['web', 'ported'])
-      expect(await trimast('exec', from, '--', 'sh', '-c', get(machine.address))).toBe('ported\n');
+    // From another pod, and from the pod itself.
+    const fromPods = `for pod in /run/netns/cni-*; do nsenter --net=$pod ${get(machine.address)}; done`;
+    expect(await shell(fromPods)).toBe('ported\nported\n');
     await trimast('delete', 'pod', 'ported', '--timeout=120s');
     await until('! nft list ruleset | grep 8081');
   },
