@@ -21,7 +21,7 @@ function node(max: string, usedMib: number, cacheMib = 0) {
   }
   const file = (name: string) => join(root, 'p/kubepods', name);
   const files = {
-    ...{ 'memory.max': max, 'memory.reclaim': '', 'cpu.stat': '', 'pids.current': '1' },
+    ...{ 'memory.max': max, 'memory.reclaim': '' },
     'memory.current': String(usedMib * mebibyte),
     'memory.stat': `inactive_file ${cacheMib * mebibyte}`,
   };

@@ -6,7 +6,6 @@
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readCgroupUsage } from '../cgroups/usage.ts';
 import type { HostProblem, Requirement } from './requirement.ts';
 
 const mebibyte = 2 ** 20;
@@ -28,7 +27,6 @@ export class MemoryReservation implements Requirement {
   readonly name = 'memory reservation';
   readonly intervalMs = 10_000;
   readonly #options: MemoryReservationOptions;
-  readonly #root: string;
   readonly #isV2: boolean;
   readonly #directory: string;
   /** Rounded to whole pages of any size, so that the kernel returns the same number. */
@@ -37,9 +35,9 @@ export class MemoryReservation implements Requirement {
 
   constructor(options: MemoryReservationOptions) {
     this.#options = options;
-    this.#root = options.root ?? '/sys/fs/cgroup';
-    this.#isV2 = existsSync(join(this.#root, 'cgroup.controllers'));
-    this.#directory = join(this.#root, this.#isV2 ? '' : 'memory', options.cgroup);
+    const root = options.root ?? '/sys/fs/cgroup';
+    this.#isV2 = existsSync(join(root, 'cgroup.controllers'));
+    this.#directory = join(root, this.#isV2 ? '' : 'memory', options.cgroup);
     this.#limitBytes = Math.max(0, Math.floor(options.limitBytes / mebibyte) * mebibyte);
   }
 
@@ -74,17 +72,21 @@ export class MemoryReservation implements Requirement {
 
   async #fitsIn(bytes: number): Promise<boolean> {
     const usage = await this.#usage();
-    if (!usage) throw new Error(`cannot read the memory usage of ${this.#directory}`);
     if (usage.workingSetBytes >= bytes) return false;
     // Cgroup v1 drops page cache to meet the limit, and refuses the limit if that is not enough.
     if (!this.#isV2 || usage.memoryBytes < bytes) return true;
     // Cgroup v2 would kill instead, so the cache is dropped first. The next reading shows whether that worked.
     const excess = String(usage.memoryBytes - bytes + mebibyte);
     await writeFile(join(this.#directory, 'memory.reclaim'), excess, { flag: 'r+' }).catch(() => undefined);
-    return ((await this.#usage())?.memoryBytes ?? bytes) < bytes;
+    return (await this.#usage()).memoryBytes < bytes;
   }
 
-  #usage() {
-    return readCgroupUsage(this.#root, this.#isV2, this.#options.cgroup);
+  /** Reads only the memory controller. In cgroup v1, some other hierarchies lack this cgroup until a pod has run. */
+  async #usage(): Promise<{ memoryBytes: number; workingSetBytes: number }> {
+    const read = (name: string) => readFile(join(this.#directory, name), 'utf8');
+    const memoryBytes = Number(await read(this.#isV2 ? 'memory.current' : 'memory.usage_in_bytes'));
+    const inactive = this.#isV2 ? /^inactive_file (\d+)/m : /^total_inactive_file (\d+)/m;
+    const inactiveBytes = Number(inactive.exec(await read('memory.stat'))?.[1] ?? 0);
+    return { memoryBytes, workingSetBytes: Math.max(0, memoryBytes - inactiveBytes) };
   }
 }

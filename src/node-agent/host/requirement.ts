@@ -29,6 +29,8 @@ export interface SandboxState {
   /** False until the worker has looked at the runtime. */
   readonly isObserved: boolean;
   readonly isRunning: boolean;
+  /** How many sandboxes the pod had before its newest. */
+  readonly attempt?: number | undefined;
   /** Empty unless the sandbox runs with a network of its own. */
   readonly ips: readonly string[];
   /** Set while the pod waits for a sandbox and the last attempt to create one has failed. */

@@ -35,6 +35,12 @@ test('the sandbox image is inspected once per failed attempt, and replaced if it
   expect(host.calls).toEqual(['inspect', 'replace']);
 });
 
+test('a damaged sandbox image is replaced when sandboxes are created without an error and then exit', async () => {
+  const { host, requirement } = imageIn('damaged', [{ ...failing(''), failure: undefined, attempt: 1 }]);
+  await requirement.reconcile();
+  expect(host.calls).toEqual(['inspect', 'replace']);
+});
+
 test('a missing sandbox image that cannot be built blocks all pods until it can, even after the pod is gone', async () => {
   const { host, requirement } = imageIn('missing', [failing(`cannot pull ${PAUSE_IMAGE}`)]);
   host.canBuild = false;

@@ -18,7 +18,10 @@ export interface SandboxImage {
   replace(): Promise<void>;
 }
 
-/** Looks at the image only after a sandbox could not be created, and from then on until the image is repaired. */
+/**
+ * Looks at the image only after a sandbox could not be created or had to be replaced, and from then on until the image
+ * is repaired. With a damaged image, the creation can succeed, and the sandbox then exits at once.
+ */
 export function sandboxImage(
   image: SandboxImage,
   sandboxes: () => readonly SandboxState[],
@@ -48,8 +51,11 @@ export function sandboxImage(
     intervalMs,
     async reconcile() {
       const failed = sandboxes().filter(({ failure }) => failure);
-      const attempts = failed.map(({ pod, failure }) => `${pod.metadata.uid} ${failure!.failures}`).join();
-      if (!problem && (failed.length === 0 || attempts === inspectedAfter)) return undefined;
+      const attempts = sandboxes()
+        .filter(({ failure, attempt }) => failure || attempt)
+        .map(({ pod, failure, attempt }) => `${pod.metadata.uid} ${attempt} ${failure?.failures}`)
+        .join();
+      if (!problem && (attempts === '' || attempts === inspectedAfter)) return undefined;
       const state = await image.inspect();
       inspectedAfter = attempts;
       // containerd may be configured with another sandbox image, so this one is needed only if an error names it.

@@ -36,17 +36,18 @@ it('removes empty reservation files, as left by a power cut, and keeps the other
   await rm(folder, { recursive: true });
 });
 
-it('releases the addresses of sandboxes that the runtime has forgotten, and only after a reboot', async () => {
+it('releases the addresses of stopped and forgotten sandboxes, and only after a reboot', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'address-reservations-'));
   await mkdir(join(folder, 'trimast'));
   const [listed, forgotten] = ['a'.repeat(64), 'b'.repeat(64)];
   const files = { '10.0.0.7': `${listed}\r\neth0`, '10.0.0.8': `${forgotten}\r\neth0`, '10.0.0.9': '\0\0', lock: '' };
   for (const [name, text] of Object.entries(files)) await writeFile(join(folder, 'trimast', name), text);
+  await writeFile(join(folder, 'trimast', '10.0.0.6'), 'c\r\neth0');
   const removedResults: string[] = [];
   const startAgent = async (startTicks: number, isRuntimeUp = true) => {
     const list = async () => {
       if (!isRuntimeUp) throw new Error('unavailable');
-      return { sandboxes: [testSandbox({ id: listed, ready: false })], containers: [] };
+      return { sandboxes: [testSandbox({ id: listed }), testSandbox({ id: 'c', ready: false })], containers: [] };
     };
     await new AddressReservations(folder, { list, sandboxIps: async () => [] }, silentLogger, {
       readBoot: async () => `${'0'.repeat(36)} ${startTicks}\n`,
@@ -54,7 +55,7 @@ it('releases the addresses of sandboxes that the runtime has forgotten, and only
     }).ensure();
     return readdir(join(folder, 'trimast'));
   };
-  const all = Object.keys(files);
+  const all = ['10.0.0.6', ...Object.keys(files)];
   expect([await startAgent(1), await startAgent(1), await startAgent(2, false)]).toEqual([all, all, all]);
   expect([await startAgent(2), removedResults]).toEqual([['10.0.0.7', 'lock'], [forgotten]]);
   await rm(folder, { recursive: true });

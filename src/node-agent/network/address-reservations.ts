@@ -79,18 +79,19 @@ export class AddressReservations {
   }
 
   /**
-   * Releases the addresses of sandboxes that died with the last boot and that the runtime does not list. Nothing else
-   * would, because the plugin releases an address only when the runtime stops its sandbox. Like `#releaseEmpty`, this
-   * runs before the agent creates its first sandbox. After a failure, the next agent process tries again.
+   * Releases the addresses of sandboxes that died with the last boot, which the runtime lists as stopped or not at all.
+   * Nothing else would, because the plugin releases an address only when the runtime stops its sandbox.
+   * Like `#releaseEmpty`, this runs before the agent creates its first sandbox. After a failure, the next agent process
+   * tries again.
    */
   async #releaseAfterReboot(): Promise<void> {
     const release = async () => {
-      const listed = new Set((await this.#runtime.list()).sandboxes.map(({ id }) => id));
+      const isReady = new Map((await this.#runtime.list()).sandboxes.map(({ id, ready }) => [id, ready]));
       for (const ip of (await readdir(this.#folder).catch(() => [])).filter((name) => isIP(name))) {
         const file = join(this.#folder, ip);
         const owner = (await readFile(file, 'utf8').catch(() => undefined))?.split(/\s/)[0];
-        if (owner === undefined || listed.has(owner)) continue;
-        if (sandboxIdPattern.test(owner)) await this.#host.removeCniResults(owner);
+        if (owner === undefined || isReady.get(owner)) continue;
+        if (!isReady.has(owner) && sandboxIdPattern.test(owner)) await this.#host.removeCniResults(owner);
         await rm(file, { force: true });
         this.#logger.info({ ip }, 'released the pod IP of a sandbox that did not survive the reboot');
       }

@@ -136,7 +136,14 @@ export class PodWorker {
     const { failure } = this.#sandbox;
     const isFailing = !isRunning && !this.#ending.current && failure?.reason === 'FailedCreatePodSandBox';
     const ips = pod.spec.hostNetwork ? [] : seen.ips;
-    return { pod, isObserved: seen !== NOTHING_OBSERVED, isRunning, ips, failure: isFailing ? failure : undefined };
+    return {
+      pod,
+      isObserved: seen !== NOTHING_OBSERVED,
+      isRunning,
+      ips,
+      attempt: seen.sandboxes[0]?.attempt,
+      failure: isFailing ? failure : undefined,
+    };
   }
 
   /** Takes a newer version of the same pod (same UID). */
