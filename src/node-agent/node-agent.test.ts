@@ -257,3 +257,15 @@ it('reports host problems, and is not Ready for one that blocks all pods only wh
   await master.until(() => phase('web') === 'Running');
   await expectFor(blocking, 'HostProblem True NoImage, Ready True KubeletReady');
 });
+
+it('knows its assignments from a master or from its cache, and not without both', async () => {
+  const wantedFile = join(folder, 'wanted');
+  const first = await start(new FakeRuntime(Date.now), { wantedFile });
+  master.set(testPod());
+  await master.until(() => phase('web') === 'Running');
+  expect([first.areAssignmentsKnown, first.isNetworkReady]).toEqual([true, true]);
+  await agents.pop()?.stop();
+  // A master's response cannot arrive before `start` has returned.
+  expect((await start(new FakeRuntime(Date.now), { wantedFile })).areAssignmentsKnown).toBe(true);
+  expect((await start(new FakeRuntime(Date.now))).areAssignmentsKnown).toBe(false);
+});

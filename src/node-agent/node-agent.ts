@@ -186,6 +186,10 @@ export interface NodeAgent {
   hostChanged?(): void;
   /** Returns the state of every pod's sandbox. */
   sandboxes?(): SandboxState[];
+  /** Whether the node's pods are known, from the cache or from a master. */
+  readonly areAssignmentsKnown?: boolean;
+  /** Whether the runtime's network was ready in its last status. */
+  readonly isNetworkReady?: boolean;
   /** Reports the image blobs that this node can serve to other nodes. */
   reportContent(digests: readonly string[]): void;
   /** See {@link Session.findContent}. */
@@ -218,6 +222,8 @@ export async function startNodeAgent(options: NodeAgentOptions): Promise<NodeAge
 class RunningNode implements NodeAgent {
   readonly lookup: PodLookup;
   readonly pages: NodePages | undefined;
+  areAssignmentsKnown = false;
+  isNetworkReady = false;
   readonly #stats: StatsCollector | undefined;
   readonly #housekeeping: Housekeeping | undefined;
   readonly #options: NodeAgentOptions;
@@ -492,6 +498,7 @@ class RunningNode implements NodeAgent {
     // The cached assignments stay in force until a master sends new ones.
     const known = [...this.#wanted.values()];
     if (known.length > 0) this.#take(known, false);
+    this.areAssignmentsKnown = known.length > 0;
     // Loads static pods before the session starts, so that they are not removed as leftovers.
     await this.#manifests?.start();
     await this.#checkHealth();
@@ -633,6 +640,10 @@ class RunningNode implements NodeAgent {
   #onChanges(changes: readonly WantedChange[], complete: boolean): void {
     this.#take(changes, complete);
     if (complete) this.#startGate.confirm();
+    if (complete && !this.areAssignmentsKnown) {
+      this.areAssignmentsKnown = true;
+      this.#options.host?.podsChanged();
+    }
     const isFirst = complete && this.#mirrors.confirm();
     const touches = ({ resource, object }: WantedChange) => resource === 'pods' && (!object || isMirror(object));
     if (isFirst || changes.some(touches)) this.#mirrors.sync();
@@ -717,6 +728,7 @@ class RunningNode implements NodeAgent {
     const images = this.#housekeeping?.images ?? [];
     try {
       const status = await runtime.status();
+      this.isNetworkReady = status.networkReady;
       this.#runtimeHandlers = status.handlers ?? [];
       this.#hasGroupsPolicy = status.supplementalGroupsPolicy;
       if (this.#runtimeVersion === '') {

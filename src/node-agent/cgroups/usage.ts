@@ -100,6 +100,22 @@ async function readV2(folder: string): Promise<CgroupUsage> {
   };
 }
 
+/**
+ * Returns a memory cgroup's usage with and without the file cache, active or not, which `MemAvailable` also counts as
+ * free. Shared memory and locked pages are not on the kernel's file lists, so they count as used.
+ */
+export async function readMemoryUsage(
+  directory: string,
+  isV2: boolean,
+): Promise<{ memoryBytes: number; unreclaimableBytes: number }> {
+  const [memoryBytes, stat] = await Promise.all([
+    readNumber(join(directory, isV2 ? 'memory.current' : 'memory.usage_in_bytes')),
+    readFields(join(directory, 'memory.stat')),
+  ]);
+  const field = (name: string) => stat.get(isV2 ? name : `total_${name}`) ?? 0;
+  return { memoryBytes, unreclaimableBytes: Math.max(0, memoryBytes - field('active_file') - field('inactive_file')) };
+}
+
 /** Parses two blkio files, whose lines look like `8:0 Read 4096`. */
 function diskTrafficV1(bytes: string, operations: string): DiskTraffic[] {
   const found = new Map<string, { -readonly [K in keyof DiskTraffic]: DiskTraffic[K] }>();

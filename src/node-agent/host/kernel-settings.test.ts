@@ -49,3 +49,14 @@ test("the kernel is not a node's own in a container or a local cluster, or if th
   ];
   expect(roots.map((root) => isOwnKernel(root))).toEqual([true, false, false, false, false]);
 });
+
+test.each([
+  ['run/sysctl.d/1.conf', 'kernel.panic = 0', ['0', '1', '1']],
+  ['usr/local/lib/sysctl.d/1.conf', 'kernel.panic = 0', ['0', '1', '1']],
+  ['proc/cmdline', 'quiet panic=0\n', ['0', '1', '1']],
+  ['proc/cmdline', 'sysctl.kernel.panic-on-oops=0 "sysctl.vm/overcommit_memory=0"', ['10', '0', '0']],
+  ['proc/cmdline', 'softlockup_panic=0 note="a panic=0" -- panic=0', ['10', '1', '1']],
+])('%s with %j decides which values stay', async (path, text, expected) => {
+  const sysctls = { 'kernel/panic': '0', 'kernel/panic_on_oops': '0', 'vm/overcommit_memory': '0' };
+  expect(await reconciled(sysctls, { [path]: text })).toEqual(expected);
+});

@@ -1,6 +1,6 @@
 /**
  * Keeps the host-wide sysctls that kubelet and kube-proxy set, and enough inotify instances for a full node. A value is
- * only ever raised, and one that the host's own sysctl configuration names is left alone.
+ * only ever raised, and one that the host's own sysctl configuration or kernel command line names is left alone.
  */
 import { existsSync, readlinkSync } from 'node:fs';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
@@ -12,6 +12,8 @@ const intervalMs = 30_000;
 /** The kernel gives its initial PID namespace this fixed inode number. */
 const initialPidNamespace = 'pid:[4026531836]';
 const containerMarkers = ['.dockerenv', 'run/.containerenv', 'run/systemd/container'];
+/** /usr/lib/sysctl.d is left out, because it holds the distribution's defaults, not the administrator's choices. */
+const sysctlDirectories = ['etc/sysctl.d', 'run/sysctl.d', 'usr/local/lib/sysctl.d'];
 
 interface Setting {
   readonly name: string;
@@ -95,12 +97,27 @@ export function kernelSettings({ root, cpus, logger }: KernelSettingsOptions): R
 
 /** Returns the names of the sysctls that the administrator has configured. */
 async function configuredSysctls(root: string): Promise<Set<string>> {
-  const directory = join(root, 'etc/sysctl.d');
-  const files = (await readdir(directory).catch(() => [])).filter((file) => file.endsWith('.conf'));
-  const names = new Set<string>();
-  for (const file of [join(root, 'etc/sysctl.conf'), ...files.map((name) => join(directory, name))]) {
+  const files = [join(root, 'etc/sysctl.conf')];
+  for (const directory of sysctlDirectories)
+    for (const file of await readdir(join(root, directory)).catch(() => []))
+      if (file.endsWith('.conf')) files.push(join(root, directory, file));
+  const names = new Set(commandLineSysctls(await readFile(join(root, 'proc/cmdline'), 'utf8').catch(() => '')));
+  for (const file of files) {
     const text = await readFile(file, 'utf8').catch(() => '');
     for (const [, name] of text.matchAll(/^[ \t]*-?([\w./-]+)[ \t]*=/gm)) names.add(name!.replaceAll('/', '.'));
+  }
+  return names;
+}
+
+/** Returns the sysctls that a kernel command line sets. The words after `--` are for init. */
+function commandLineSysctls(commandLine: string): string[] {
+  const names: string[] = [];
+  for (const [word] of commandLine.matchAll(/(?:"[^"]*"|\S)+/g)) {
+    if (word === '--') break;
+    // The kernel treats - as _ in a parameter's name.
+    const name = /^"?([\w./-]+)=/.exec(word)?.[1]?.replaceAll('-', '_').replaceAll('/', '.');
+    if (name === 'panic') names.push('kernel.panic');
+    else if (name?.startsWith('sysctl.')) names.push(name.slice('sysctl.'.length));
   }
   return names;
 }

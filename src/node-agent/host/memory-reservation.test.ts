@@ -1,6 +1,6 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createCgroups } from '../cgroups/cgroups.ts';
 import { readSignals } from '../eviction/signals.ts';
@@ -64,3 +64,53 @@ test('a limit that is in force survives an agent restart on a full node, and is 
   await createCgroups(options);
   expect(read('memory.max')).toMatch(/^max/);
 });
+
+/** Pods with `anonymous` memory, active page `cache` and `shmem`, in MiB, in either cgroup version. */
+function cachingNode(version: number, maxMib: number, { anonymous = 100, cache = 0, shmem = 0 }) {
+  const root = mkdtempSync(join(tmpdir(), 'memory-reservation-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const [max, used, active, file] = [maxMib, anonymous + cache + shmem, cache, cache + shmem].map((n) => n * mebibyte);
+  const v1 = {
+    ...{ 'memory/p/memory.limit_in_bytes': max, 'memory/p/memory.usage_in_bytes': used },
+    ...{ 'cpuacct/p/cpuacct.usage': 0, 'pids/p/pids.current': 1 },
+    'memory/p/memory.stat': `active_file 0\ntotal_cache ${file}\ntotal_active_file ${active}`,
+  };
+  const v2 = {
+    ...{ 'p/memory.max': max, 'p/memory.current': used, 'p/memory.reclaim': '' },
+    ...{ 'cgroup.controllers': 'memory', 'p/cpu.stat': '', 'p/pids.current': 1 },
+    'p/memory.stat': `file ${file}\nactive_file ${active}`,
+  };
+  for (const [path, text] of Object.entries(version === 1 ? v1 : v2)) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), String(text));
+  }
+  const sizes = { limitBytes: 1000 * mebibyte, allocatableBytes: 900 * mebibyte };
+  const reservation = new MemoryReservation({ root, cgroup: '/p', ...sizes });
+  return { reservation, read: (path: string) => readFileSync(join(root, path), 'utf8') };
+}
+
+test.each([1, 2])('cgroup v%i: active page cache is available memory, but shared memory is not', async (version) => {
+  const { reservation } = cachingNode(version, 1000, { cache: 690, shmem: 200 });
+  await reservation.reconcile();
+  expect(await reservation.availableBytes()).toBe(700 * mebibyte);
+});
+
+test('cgroup v1: active page cache does not delay the limit', async () => {
+  const { reservation, read } = cachingNode(1, 2000, { cache: 1500 });
+  expect([await reservation.reconcile(), read('memory/p/memory.limit_in_bytes')]).toEqual([undefined, limit]);
+});
+
+test('cgroup v2: active page cache is reclaimed, and the limit waits until it is gone', async () => {
+  const { reservation, read } = cachingNode(2, 2000, { cache: 1500 });
+  await reservation.reconcile();
+  expect([read('p/memory.reclaim'), read('p/memory.max')]).toEqual([791, 2000].map((n) => String(n * mebibyte)));
+});
+
+test.each([1, 2])(
+  'cgroup v%i: while a lower limit waits, eviction sees what is left of the old one',
+  async (version) => {
+    const { reservation } = cachingNode(version, 2000, { anonymous: 1950 });
+    expect(await reservation.reconcile()).toMatchObject({ reason: 'MemoryReservationNotEnforced' });
+    expect(await reservation.availableBytes()).toBe(50 * mebibyte);
+  },
+);

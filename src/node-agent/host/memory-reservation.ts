@@ -6,6 +6,7 @@
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { readMemoryUsage } from '../cgroups/usage.ts';
 import type { HostProblem, Requirement } from './requirement.ts';
 
 const mebibyte = 2 ** 20;
@@ -29,29 +30,38 @@ export class MemoryReservation implements Requirement {
   readonly #options: MemoryReservationOptions;
   readonly #isV2: boolean;
   readonly #directory: string;
+  readonly #limitFile: string;
   /** Rounded to whole pages of any size, so that the kernel returns the same number. */
   readonly #limitBytes: number;
-  #isInForce = false;
 
   constructor(options: MemoryReservationOptions) {
     this.#options = options;
     const root = options.root ?? '/sys/fs/cgroup';
     this.#isV2 = existsSync(join(root, 'cgroup.controllers'));
     this.#directory = join(root, this.#isV2 ? '' : 'memory', options.cgroup);
+    this.#limitFile = join(this.#directory, this.#isV2 ? 'memory.max' : 'memory.limit_in_bytes');
     this.#limitBytes = Math.max(0, Math.floor(options.limitBytes / mebibyte) * mebibyte);
   }
 
-  /** Returns how much more memory the pods can use, or undefined while the limit is not in force. */
+  /**
+   * Returns how much more memory the pods can use under the kernel's current limit, which may be an earlier one, or
+   * undefined if there is none. File cache counts as available, as it does for the host.
+   */
   async availableBytes(): Promise<number | undefined> {
-    const usage = this.#isInForce ? await this.#usage() : undefined;
-    return usage && Math.max(0, this.#limitBytes - usage.workingSetBytes);
+    try {
+      const limitBytes = await this.#currentLimit();
+      if (!Number.isFinite(limitBytes)) return undefined;
+      return Math.max(0, limitBytes - (await this.#usage()).unreclaimableBytes);
+    } catch {
+      // The host's own signals must not fail with this one. `reconcile` reports a missing memory controller.
+      return undefined;
+    }
   }
 
   async reconcile(): Promise<HostProblem | undefined> {
     const obstacle = await this.#enforce().catch(
       (error: Error) => `Check that the host has the memory cgroup controller (${error.message})`,
     );
-    this.#isInForce = obstacle === undefined;
     if (obstacle === undefined) return undefined;
     const message = `Pods can use the memory that is reserved for the system. ${obstacle}, or set "enforceReservedMemory" to false in agent.json.`;
     return { reason: 'MemoryReservationNotEnforced', message };
@@ -59,21 +69,30 @@ export class MemoryReservation implements Requirement {
 
   /** Returns what the administrator must do if the limit cannot be set safely. */
   async #enforce(): Promise<string | undefined> {
-    const file = join(this.#directory, this.#isV2 ? 'memory.max' : 'memory.limit_in_bytes');
-    const text = (await readFile(file, 'utf8')).trim();
-    const current = text === 'max' ? Number.POSITIVE_INFINITY : Number(text);
+    const current = await this.#currentLimit();
     if (current === this.#limitBytes) return undefined;
     const safeBytes = Math.max(0, Math.floor(this.#options.allocatableBytes * safeShare));
-    if (current > this.#limitBytes && !(await this.#fitsIn(safeBytes)))
-      return `The limit is set once they use less than ${Math.floor(safeBytes / mebibyte)} MiB. Move pods to other nodes, lower the reservation`;
-    await writeFile(file, String(this.#limitBytes), { flag: 'r+' });
-    return undefined;
+    const advice = `The limit is set once they use less than ${Math.floor(safeBytes / mebibyte)} MiB. Move pods to other nodes, lower the reservation`;
+    if (current > this.#limitBytes && !(await this.#fitsIn(safeBytes))) return advice;
+    try {
+      await writeFile(this.#limitFile, String(this.#limitBytes), { flag: 'r+' });
+      return undefined;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'EBUSY') return advice;
+      throw error;
+    }
+  }
+
+  async #currentLimit(): Promise<number> {
+    // Without a limit, cgroup v2 has "max", and v1 has a number near 2^63.
+    const bytes = Number((await readFile(this.#limitFile, 'utf8')).trim());
+    return Number.isSafeInteger(bytes) ? bytes : Number.POSITIVE_INFINITY;
   }
 
   async #fitsIn(bytes: number): Promise<boolean> {
     const usage = await this.#usage();
-    if (usage.workingSetBytes >= bytes) return false;
-    // Cgroup v1 drops page cache to meet the limit, and refuses the limit if that is not enough.
+    if (usage.unreclaimableBytes >= bytes) return false;
+    // Cgroup v1 drops page cache to meet the limit, and refuses the limit with EBUSY if that is not enough.
     if (!this.#isV2 || usage.memoryBytes < bytes) return true;
     // Cgroup v2 would kill instead, so the cache is dropped first. The next reading shows whether that worked.
     const excess = String(usage.memoryBytes - bytes + mebibyte);
@@ -81,12 +100,7 @@ export class MemoryReservation implements Requirement {
     return (await this.#usage()).memoryBytes < bytes;
   }
 
-  /** Reads only the memory controller. In cgroup v1, some other hierarchies lack this cgroup until a pod has run. */
-  async #usage(): Promise<{ memoryBytes: number; workingSetBytes: number }> {
-    const read = (name: string) => readFile(join(this.#directory, name), 'utf8');
-    const memoryBytes = Number(await read(this.#isV2 ? 'memory.current' : 'memory.usage_in_bytes'));
-    const inactive = this.#isV2 ? /^inactive_file (\d+)/m : /^total_inactive_file (\d+)/m;
-    const inactiveBytes = Number(inactive.exec(await read('memory.stat'))?.[1] ?? 0);
-    return { memoryBytes, workingSetBytes: Math.max(0, memoryBytes - inactiveBytes) };
+  #usage() {
+    return readMemoryUsage(this.#directory, this.#isV2);
   }
 }

@@ -72,6 +72,7 @@ export function networkRules(network: Pick<HostNetwork, 'staleTables'>): Require
 export function hostPorts(
   network: Pick<HostNetwork, 'setHostPorts'>,
   sandboxes: () => readonly SandboxState[] | undefined,
+  areAssignmentsKnown: () => boolean,
 ): Requirement {
   return {
     name: 'host ports',
@@ -83,7 +84,7 @@ export function hostPorts(
       const ports = all.flatMap(({ pod, ips }) =>
         portMappings(pod).flatMap((mapping) => ips.map((podIp) => ({ ...mapping, podIp }))),
       );
-      const isComplete = all.every(({ isObserved }) => isObserved);
+      const isComplete = areAssignmentsKnown() && all.every(({ isObserved }) => isObserved);
       network.setHostPorts(ports, isComplete);
       return undefined;
     },

@@ -17,6 +17,8 @@ export interface RequirementsOptions {
   readonly memory: MemoryReservation | undefined;
   /** Returns undefined until the pods' workers have been started. */
   sandboxes(): readonly SandboxState[] | undefined;
+  areAssignmentsKnown(): boolean;
+  isNetworkReady(): boolean;
   readonly logger: Logger;
 }
 
@@ -35,10 +37,10 @@ export function hostRequirements(options: RequirementsOptions): Requirement[] {
     // Metrics classify the condition by its reason, which is that of the first problem.
     networkRules(network),
     sandboxImage(image, sandboxes, logger),
-    sandboxCreation(sandboxes, config.nodeName),
+    sandboxCreation(sandboxes, config.nodeName, options.isNetworkReady),
     forwarding(network),
     podNetwork(network),
-    hostPorts(network, options.sandboxes),
+    hostPorts(network, options.sandboxes, options.areAssignmentsKnown),
     resolvers(network),
     ...(memory ? [memory] : []),
     ...(tunesKernel ? [kernelSettings({ root: '/', cpus: cpus().length, logger })] : []),

@@ -63,9 +63,29 @@ test('a missing sandbox image is no problem if no error names it, because contai
 });
 
 test('failing sandboxes are blamed on the host only if several pods fail whose specs cannot be the cause', () => {
-  const check = (...sandboxes: SandboxState[]) => sandboxCreation(() => sandboxes, 'n1').reconcile();
+  const check = (...sandboxes: SandboxState[]) =>
+    sandboxCreation(
+      () => sandboxes,
+      'n1',
+      () => true,
+    ).reconcile();
   const plain = failing('no CNI plugin');
   const tiny = failing('', { containers: [testContainer('app', { resources: { limits: { memory: '100m' } } })] });
   expect(check(plain, tiny, failing('', { runtimeClassName: 'absent' }))).toBeUndefined();
   expect(check(plain, plain)).toEqual({ reason: 'SandboxCreationFailing', message: expect.stringContaining('no CNI') });
+});
+
+test("attempts that failed while the runtime's network was not ready are not blamed on the host", () => {
+  let isNetworkReady = false;
+  let sandboxes = [failing('cni plugin not initialized'), failing('cni plugin not initialized')];
+  const requirement = sandboxCreation(
+    () => sandboxes,
+    'n1',
+    () => isNetworkReady,
+  );
+  expect(requirement.reconcile()).toBeUndefined();
+  isNetworkReady = true;
+  expect(requirement.reconcile()).toBeUndefined();
+  sandboxes = sandboxes.map((sandbox) => ({ ...sandbox, failure: { message: 'disk is full', failures: 2 } }));
+  expect(requirement.reconcile()).toMatchObject({ reason: 'SandboxCreationFailing' });
 });

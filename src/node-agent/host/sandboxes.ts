@@ -66,12 +66,28 @@ export function sandboxImage(
   };
 }
 
-export function sandboxCreation(sandboxes: () => readonly SandboxState[], nodeName: string): Requirement {
+/**
+ * Ignores attempts that failed while the runtime's network was not ready, as during the installation of a CNI plugin.
+ * The Ready condition reports that state.
+ */
+export function sandboxCreation(
+  sandboxes: () => readonly SandboxState[],
+  nodeName: string,
+  isNetworkReady: () => boolean,
+): Requirement {
+  const attemptOf = ({ pod, failure }: SandboxState) => `${pod.metadata.uid} ${failure?.failures}`;
+  let ignored = new Set<string>();
+  let wasReady = true;
   return {
     name: 'sandbox creation',
     intervalMs,
     reconcile() {
-      const failed = sandboxes().filter(({ pod, failure }) => failure && !canBreakItsSandbox(pod));
+      const all = sandboxes().filter(({ pod, failure }) => failure && !canBreakItsSandbox(pod));
+      const isReady = isNetworkReady();
+      // A failure stays until the pod's next attempt, which can be long after the network has become ready.
+      ignored = new Set(all.map(attemptOf).filter((attempt) => !isReady || !wasReady || ignored.has(attempt)));
+      wasReady = isReady;
+      const failed = all.filter((sandbox) => !ignored.has(attemptOf(sandbox)));
       if (failed.length < minFailingPods) return undefined;
       const message = `Several pods cannot start, because their sandboxes cannot be created. Run "kubectl cordon ${nodeName}" to keep new pods away, and fix this error on the host: ${failed[0]!.failure!.message}`;
       return { reason: 'SandboxCreationFailing', message };

@@ -1,6 +1,6 @@
 /** No registry has the sandbox image, so the agent builds and imports it again when it was removed or damaged. */
 import { randomUUID } from 'node:crypto';
-import { mkdtemp, rm, stat } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
@@ -12,6 +12,7 @@ import { importImage } from './import-image.ts';
 import type { TarEntry } from './tar-writer.ts';
 
 const callTimeoutMs = 10_000;
+const elfMagic = Buffer.from('\x7fELF');
 
 /** `present` means that no damage could be shown. */
 export type SandboxImageState = 'present' | 'missing' | 'damaged';
@@ -31,7 +32,7 @@ export function replaceSandboxImage(socket: string): Promise<void> {
 }
 
 /**
- * The image is damaged if its unpacked program is empty, which a power cut soon after unpacking can cause.
+ * The image is damaged if its unpacked program is empty or zero-filled, which a power cut soon after unpacking can cause.
  * @throws Error when containerd does not respond
  */
 export async function inspectSandboxImage(socket: string): Promise<SandboxImageState> {
@@ -49,8 +50,7 @@ export async function inspectSandboxImage(socket: string): Promise<SandboxImageS
     // The view of a single layer is a bind mount of the layer's own directory, which outlives the view.
     await snapshots.unary(Snapshots.method.remove, view, limit()).catch(unlessNotFound);
     if (mounts[0]?.type !== 'bind') return 'present';
-    const program = await stat(join(mounts[0].source, 'pause')).catch(() => undefined);
-    return program?.size === 0 ? 'damaged' : 'present';
+    return (await isDamagedProgram(join(mounts[0].source, 'pause'))) ? 'damaged' : 'present';
   } catch (error) {
     // An image that is not unpacked has no snapshot.
     unlessNotFound(error);
@@ -59,6 +59,12 @@ export async function inspectSandboxImage(socket: string): Promise<SandboxImageS
     images.close();
     snapshots.close();
   }
+}
+
+/** Whether the file does not begin like an ELF program. A file that cannot be read is no proof of damage. */
+export async function isDamagedProgram(path: string): Promise<boolean> {
+  const content = await readFile(path).catch(() => undefined);
+  return content !== undefined && !content.subarray(0, elfMagic.length).equals(elfMagic);
 }
 
 function unlessNotFound(error: unknown): void {

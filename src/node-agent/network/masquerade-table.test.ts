@@ -25,7 +25,11 @@ async function start(kernelChains: readonly string[]) {
   await table.start();
   table.set(masquerade(['10.1.0.0/24'], []));
   const see = (...sandboxes: (typeof running)[]) =>
-    hostPorts({ setHostPorts: (...args) => table.setHostPorts(...args) }, () => sandboxes).reconcile();
+    hostPorts(
+      { setHostPorts: (...args) => table.setHostPorts(...args) },
+      () => sandboxes,
+      () => true,
+    ).reconcile();
   return { clock, table, see, rules: () => tables.map(({ chains }) => chains.get('host-ports')?.rules.at(-1)) };
 }
 

@@ -86,9 +86,13 @@ async function startHostKeeper(
   { config, runtime, agent, clock, logger }: StartContext,
   { networking, memory }: Pick<NodeParts, 'networking' | 'memory'>,
 ): Promise<HostKeeper> {
-  const sandboxes = () => agent()?.sandboxes?.();
+  const node = {
+    sandboxes: () => agent()?.sandboxes?.(),
+    areAssignmentsKnown: () => agent()?.areAssignmentsKnown === true,
+    isNetworkReady: () => agent()?.isNetworkReady === true,
+  };
   const { socket } = runtime;
-  const requirements = hostRequirements({ config, socket, network: networking.host, memory, sandboxes, logger });
+  const requirements = hostRequirements({ config, socket, network: networking.host, memory, ...node, logger });
   const keeper = new HostKeeper({ requirements, clock, logger, onChange: () => agent()?.hostChanged?.() });
   await keeper.start();
   return keeper;
