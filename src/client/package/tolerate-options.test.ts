@@ -12,6 +12,9 @@ test('getters and methods of a class are options', () => {
     }
     onProblem() {}
     describe() {}
+    get summary(): string {
+      throw new Error('an unrelated getter was read');
+    }
   }
   const config = new (class extends Config {})();
   expect(accepted('connect', config)).toEqual({ kubeconfig: '/staging', onProblem: config.onProblem });

@@ -19,8 +19,11 @@ export function tolerateOptions<T>(call: Call, options: T, onIgnored: (message: 
   if (typeof options !== 'object') checkOptions(call, options);
   const types = knownOptions(call);
   const kept: [string, unknown][] = [];
-  for (const [name, value] of entriesOf(options as object, types)) {
-    if (Object.hasOwn(types, name)) kept.push([name, converted(name, value, types[name]!)]);
+  for (const name of namesOf(options as object, types)) {
+    const isKnown = Object.hasOwn(types, name);
+    if (!isKnown && isUnrelated(options as object, name)) continue;
+    const value = (options as Readonly<Record<string, unknown>>)[name];
+    if (isKnown) kept.push([name, converted(name, value, types[name]!)]);
     else if (!isHarmless(call, name)) kept.push([name, value]);
     else if (value !== undefined && value !== null) onIgnored(`${call}: the unknown option "${name}" is ignored`);
   }
@@ -30,10 +33,10 @@ export function tolerateOptions<T>(call: Call, options: T, onIgnored: (message: 
 }
 
 /**
- * Returns the own and the inherited options, such as the getters of a class. A method counts only if it has the name
- * of a known option.
+ * Returns the names of the own and the inherited options, such as the getters of a class. A method counts only if it
+ * has the name of a known option.
  */
-function entriesOf(options: object, types: object): [string, unknown][] {
+function namesOf(options: object, types: object): string[] {
   const names = new Set<string>();
   for (let level = options; level !== null; level = Object.getPrototypeOf(level)) {
     for (const [name, { enumerable, get }] of Object.entries(Object.getOwnPropertyDescriptors(level)))
@@ -41,7 +44,12 @@ function entriesOf(options: object, types: object): [string, unknown][] {
   }
   const values = options as Readonly<Record<string, unknown>>;
   for (const name of Object.keys(types)) if (!names.has(name) && values[name] !== undefined) names.add(name);
-  return [...names].map((name) => [name, values[name]]);
+  return [...names];
+}
+
+/** A class may have members that are not meant as options. Only a filter or a dry run is too risky to ignore. */
+function isUnrelated(options: object, name: string): boolean {
+  return !Object.hasOwn(options, name) && !looksLikeFilter.test(name) && !/dry/i.test(name);
 }
 
 function isHarmless(call: Call, name: string): boolean {
@@ -50,7 +58,7 @@ function isHarmless(call: Call, name: string): boolean {
 
 function converted(name: string, value: unknown, type: string): unknown {
   if (name === 'preconditions' && typeof value === 'object' && value !== null)
-    return Object.fromEntries(entriesOf(value, knownOptions(name)));
+    return Object.fromEntries(namesOf(value, knownOptions(name)).map((key) => [key, Reflect.get(value, key)]));
   if (type === 'number' && typeof value === 'string' && /^\d+$/.test(value)) return Number(value);
   if (type === 'string' && (Number.isSafeInteger(value) || typeof value === 'bigint')) return String(value);
   const isConditionList =
