@@ -13,7 +13,7 @@ import type { MasterList } from './session/master-list.ts';
  * Returns the node as the checks see it. Without `networking`, which only a running agent has, the firewall, encryption
  * and other nodes are left out.
  */
-export function nodeHost(config: AgentConfig, masters: MasterList, networking?: Networking): Host {
+export function nodeHost(config: AgentConfig, masters: MasterList, networking?: Omit<Networking, 'host'>): Host {
   const { nodeName: name, address, dataDir, tls } = config;
   return {
     role: 'node',
@@ -26,7 +26,7 @@ export function nodeHost(config: AgentConfig, masters: MasterList, networking?: 
   };
 }
 
-function peers(name: string, { view, routes, encryption }: Networking): Target[] {
+function peers(name: string, { view, routes, encryption }: Omit<Networking, 'host'>): Target[] {
   const nodes = nodeTargets(view.nodes.values(), name);
   const ends = new Map(routes().map(({ tunnelTo, gateway }) => [tunnelTo, gateway]));
   const { isOn } = encryption();

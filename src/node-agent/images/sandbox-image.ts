@@ -32,7 +32,7 @@ export function replaceSandboxImage(socket: string): Promise<void> {
 }
 
 /**
- * The image is damaged if its unpacked program is empty or zero-filled, which a power cut soon after unpacking can cause.
+ * The image is damaged if its unpacked program is empty or zero-filled, as after a power cut soon after unpacking.
  * @throws Error when containerd does not respond
  */
 export async function inspectSandboxImage(socket: string): Promise<SandboxImageState> {

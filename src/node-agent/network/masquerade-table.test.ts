@@ -35,15 +35,15 @@ async function start(kernelChains: readonly string[]) {
 
 test('host port rules follow the running sandboxes, and an unchanged state causes no update', async () => {
   const { see, rules } = await start([]);
-  for (const sandboxes of [[running], [running], [], []]) see(...sandboxes);
+  for (const sandboxes of [[running], [running], [], []]) await see(...sandboxes);
   expect(rules()).toEqual([undefined, rule, undefined]);
 });
 
 test("the previous agent process's host port rules stay until every pod was observed", async () => {
   const { see, rules } = await start(['host-ports']);
-  see(unobserved);
+  await see(unobserved);
   expect(rules()).toEqual([]);
-  see(running);
+  await see(running);
   expect(rules()).toEqual([rule]);
 });
 
@@ -55,7 +55,7 @@ test('the table is updated after a while even if the runtime does not respond', 
 
 test('only the UDP flows to a host port that were not translated are stale', async () => {
   const { table, see } = await start([]);
-  see(running);
+  await see(running);
   const flow = (end: string, port: number) =>
     `udp 17 29 src=192.0.2.9 dst=192.0.2.1 sport=5 dport=8080 src=${end} dst=192.0.2.9 sport=${port} dport=5`;
   const listing = [flow('192.0.2.1', 8080), flow('10.1.0.2', 80)].join('\n');
