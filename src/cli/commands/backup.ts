@@ -15,7 +15,7 @@ import {
 } from '../../backup/index.ts';
 import { statedS3Options } from '../../backup/s3/credentials.ts';
 import { givesKeys, isSameBucket, namedCaFile } from '../../backup/s3/merge-settings.ts';
-import { fetchSnapshot } from '../../server/cluster/snapshot-source.ts';
+import { withSnapshot } from '../../server/cluster/snapshot-source.ts';
 import { writeBackup } from '../../server/cluster/write-backup.ts';
 import type { BackupConfig } from '../../server/config.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
@@ -111,7 +111,9 @@ export async function backupCreate(
   const keys = options.withKeys ? await import('../recovery/keys-file.ts') : undefined;
   const config = keys?.masterConfigOf(reached);
   await callMaster(reached, 'follower', async (client, master) => {
-    const { name, manifest, trailer } = await writeBackup(target, await fetchSnapshot(client), compression);
+    const { name, manifest, trailer } = await withSnapshot(client, (snapshot) =>
+      writeBackup(target, snapshot, compression),
+    );
     progress.line(
       `Backup ${name}\n  from ${master.name}, revision ${manifest.revision}, epoch ${manifest.epoch}\n` +
         `  ${trailer.rawBytes} bytes, ${trailer.storedBytes} stored (${compression}), SHA-256 ${trailer.sha256}\n` +

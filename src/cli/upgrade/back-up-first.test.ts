@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { fetchSnapshot } from '../../server/cluster/snapshot-source.ts';
+import { withSnapshot } from '../../server/cluster/snapshot-source.ts';
 import type { ReachedCluster } from '../reach/index.ts';
 import { backUpFirst } from './back-up-first.ts';
 import { note } from './note.ts';
@@ -24,7 +24,7 @@ beforeEach(() => {
     yield Buffer.from('state');
   }
   const header = { clusterId: 'c', version: '0.2.0', epoch: 1, revision: 1, appliedIndex: 1 };
-  vi.mocked(fetchSnapshot).mockImplementation(async () => ({ ...header, chunks: chunks() }));
+  vi.mocked(withSnapshot).mockImplementation((_, use) => use({ ...header, chunks: chunks() }));
 });
 afterEach(() => {
   vi.unstubAllEnvs();
@@ -41,6 +41,6 @@ test("a trial, --backup-to, a master's directory and a failed snapshot stay stri
   await expect(backUpFirst(remote, { trial: true })).rejects.toThrow(failed);
   await expect(backUpFirst(remote, { backupTo: unusable })).rejects.toThrow(failed);
   await expect(backUpFirst({ kind: 'machine', backupsDir: unusable } as ReachedCluster, {})).rejects.toThrow(failed);
-  vi.mocked(fetchSnapshot).mockRejectedValue(new Error('no quorum'));
+  vi.mocked(withSnapshot).mockRejectedValue(new Error('no quorum'));
   await expect(backUpFirst(remote, {})).rejects.toThrow(failed);
 });

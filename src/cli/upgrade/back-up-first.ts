@@ -2,7 +2,7 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { BackupError, openTarget } from '../../backup/index.ts';
-import { fetchSnapshot } from '../../server/cluster/snapshot-source.ts';
+import { type TakenSnapshot, withSnapshot } from '../../server/cluster/snapshot-source.ts';
 import { CliError, describeError } from '../cli-error.ts';
 import { s3OptionsFor } from '../commands/backup.ts';
 import { callMaster } from '../reach/call-master.ts';
@@ -27,8 +27,7 @@ export async function backUpFirst(
   note(`Taking a backup in ${to}...`);
   try {
     const target = openTarget(to, s3OptionsFor(to, {}, reached.backup));
-    await callMaster(reached, 'follower', async (client) => {
-      const snapshot = await fetchSnapshot(client);
+    const write = async (snapshot: TakenSnapshot) => {
       const name = await writeUpgradeBackup(target, snapshot).catch((error: unknown) => {
         if (!(isOptional && error instanceof BackupError && error.code === 'unavailable')) throw error;
         note(`warning: upgrading WITHOUT A BACKUP: ${error.message}. Name another place with --backup-to`);
@@ -41,7 +40,8 @@ export async function backUpFirst(
         },
         (error: unknown) => note(`warning: backups of earlier upgrades were not deleted: ${describeError(error)}`),
       );
-    });
+    };
+    await callMaster(reached, 'follower', (client) => withSnapshot(client, write));
   } catch (error) {
     throw new CliError(
       `nothing was restarted, because the backup failed: ${describeError(error)}. Fix that, choose another place with --backup-to, or skip the backup with --no-backup`,

@@ -2,7 +2,11 @@
 import { once } from 'node:events';
 import { crc32 } from 'node:zlib';
 import type * as grpc from '@grpc/grpc-js';
-import { ClusterService, type SnapshotResponse_Header } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
+import {
+  ClusterService,
+  type SnapshotResponse,
+  type SnapshotResponse_Header,
+} from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import type { GrpcClient } from '../../lib/grpc/service.ts';
 import { programVersion } from '../../lib/process/program.ts';
 import type { Store } from '../../store/types.ts';
@@ -82,7 +86,23 @@ export async function sendSnapshot(
  * @throws Error if the header does not arrive; later failures are thrown while iterating over `chunks`
  */
 export async function fetchSnapshot(client: GrpcClient<typeof ClusterService>): Promise<TakenSnapshot> {
+  return receiveSnapshot(client.serverStream(ClusterService.method.snapshot, {}));
+}
+
+/** Like {@link fetchSnapshot}, but cancels the call once `use` ends. An unread call would keep the process alive. */
+export async function withSnapshot<T>(
+  client: GrpcClient<typeof ClusterService>,
+  use: (snapshot: TakenSnapshot) => Promise<T>,
+): Promise<T> {
   const stream = client.serverStream(ClusterService.method.snapshot, {});
+  try {
+    return await use(await receiveSnapshot(stream));
+  } finally {
+    stream.on('error', () => undefined).cancel();
+  }
+}
+
+async function receiveSnapshot(stream: AsyncIterable<SnapshotResponse>): Promise<TakenSnapshot> {
   const messages = stream[Symbol.asyncIterator]();
   const first = (await messages.next()).value?.message;
   if (first?.case !== 'header') throw new Error('the master sent no snapshot');
