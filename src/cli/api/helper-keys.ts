@@ -38,28 +38,38 @@ function realFields({ apiVersion, kind }: Manifest): string[] {
   return [...usualFields, ...Object.keys({ ...top, ...metadata, ...fieldsOf(top.spec) })];
 }
 
-/** Whether at most two edits turn the key into the field, apart from case and punctuation. */
+/** Whether one edit, or two for a longer field, turns the key into the field, apart from case and punctuation. */
 function resembles(key: string, field: string): boolean {
   const isWithin = (a: string, b: string, edits: number): boolean => {
     if (a === '' || b === '') return a.length + b.length <= edits;
     const [restA, restB] = [a.slice(1), b.slice(1)];
     if (a[0] === b[0]) return isWithin(restA, restB, edits);
     if (edits === 0) return false;
+    if (a[0] === b[1] && a[1] === b[0] && isWithin(a.slice(2), b.slice(2), edits - 1)) return true;
     return isWithin(restA, restB, edits - 1) || isWithin(restA, b, edits - 1) || isWithin(a, restB, edits - 1);
   };
-  return isWithin(key.toLowerCase().replace(/[^a-z0-9]/g, ''), field.toLowerCase(), 2);
+  return isWithin(key.toLowerCase().replace(/[^a-z0-9]/g, ''), field.toLowerCase(), field.length > 4 ? 2 : 1);
 }
 
 /** Whether applying `wanted` after `last` removes a field or a list item from `live`. */
 export function removesFields(last: unknown, wanted: unknown, live: unknown): boolean {
   if (live === undefined || live === null) return false;
-  if (wanted === undefined || wanted === null) return wanted === null || last !== undefined;
+  if (wanted === undefined) return last !== undefined;
+  if (wanted === null) return last !== null;
   // The live list may have another order, so each applied item is assumed to be in it.
-  if (Array.isArray(last) && Array.isArray(wanted)) return last.some((item, i) => removesFields(item, wanted[i], item));
+  if (Array.isArray(last) && Array.isArray(wanted))
+    return last.some((item, i) => removesFields(item, counterpart(item, wanted, i), item));
   if (!isRecord(wanted) || !isRecord(live)) return false;
   const applied = isRecord(last) ? last : {};
   // Generated manifests have `creationTimestamp: null`, which removes nothing.
   return Object.keys(live).some(
     (key) => key !== 'creationTimestamp' && removesFields(applied[key], wanted[key], live[key]),
   );
+}
+
+/** Returns the wanted item with the applied item's name or, in a list without unique names, at its position. */
+function counterpart(item: unknown, wanted: readonly unknown[], index: number): unknown {
+  if (!isRecord(item) || item.name === undefined) return wanted[index];
+  const named = wanted.filter((one) => isRecord(one) && one.name === item.name);
+  return named.length > 1 ? wanted[index] : named[0];
 }
