@@ -1,6 +1,6 @@
 /**
- * Reads and merges kubeconfigs by the rules of client-go. Impersonation is not supported, and is an error. So are
- * `auth-provider`, `username` and `password`, unless the user also has supported credentials. `proxy-url` is not used.
+ * Reads and merges kubeconfigs by the rules of client-go. Impersonation and `proxy-url` are not supported, and are
+ * errors. So are `auth-provider`, `username` and `password`, unless the user also has supported credentials.
  */
 
 import { existsSync, readFileSync } from 'node:fs';
@@ -10,7 +10,6 @@ import { readYaml } from '../lib/yaml/index.ts';
 import { type ExecConfig, ExecPlugin } from './credentials/exec-plugin.ts';
 import { FileCredentials } from './credentials/files.ts';
 import type { CredentialSource, Credentials } from './credentials/source.ts';
-import { mayBeLocalServer } from './local-server.ts';
 
 export interface ClusterAccess {
   /** The server's URL, such as `https://host:port`, without a trailing slash. */
@@ -102,7 +101,7 @@ function accessOf(files: readonly Section[], contextName: string | undefined): C
   const cluster = findSection(files, 'cluster', clusterName);
   const server = textOf(cluster, 'server');
   if (!server) throw new Error(`kubeconfig: cluster "${clusterName}" has no server`);
-  checkProxy(cluster, clusterName, server);
+  checkProxy(cluster, clusterName);
   const caFile = pathOf(cluster, 'certificate-authority');
   const connection = {
     server: server.replace(/\/+$/, ''),
@@ -120,14 +119,16 @@ function accessOf(files: readonly Section[], contextName: string | undefined): C
 const warned = new Set<string>();
 
 /**
- * Without the proxy, the same address might be another cluster, which would get the credentials and the writes. A
- * verified certificate rules that out, except for a restored copy, which has the same CA and may run on this machine.
+ * Without the proxy, the same address might be another cluster, which would get the credentials and the writes. Even a
+ * verified certificate does not rule that out, because a restored copy has the same CA. So the user must opt in.
  */
-function checkProxy(cluster: Section, name: string, server: string): void {
+function checkProxy(cluster: Section, name: string): void {
   if (!textOf(cluster, 'proxy-url')) return;
   const field = `kubeconfig: cluster "${name}": the field "proxy-url"`;
-  if (cluster.fields['insecure-skip-tls-verify'] === true || mayBeLocalServer(server))
-    throw new Error(`${field} is not supported: use a server that can be reached directly`);
+  if (process.env.TRIMAST_IGNORE_PROXY_URL !== '1')
+    throw new Error(
+      `${field} is not supported: use a server that can be reached directly, or set TRIMAST_IGNORE_PROXY_URL=1 if this one can`,
+    );
   const warning = `${field} is ignored, so the server must be reachable directly`;
   if (!warned.has(warning)) process.emitWarning(warning);
   warned.add(warning);

@@ -1,8 +1,7 @@
 /** Tests `trimast/client` against a real API server: client-go's credential handling, and option validation. */
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { hostname, networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { planNames } from '../../api/kinds/custom-resource-definition/plan-names.ts';
 import { type HttpHarness, startHttpHarness } from '../../apiserver/testing/http-harness.ts';
 import { rereadIntervalMs } from '../credentials/files.ts';
@@ -191,7 +190,7 @@ describe('kubeconfigs', () => {
     [{ token: 't', as: 'viewer' }, {}, '"as" is not supported'],
     [
       { token: 't' },
-      { server: 'https://cluster.invalid', 'proxy-url': 'http://proxy.invalid', 'insecure-skip-tls-verify': true },
+      { server: 'https://cluster.invalid', 'proxy-url': 'http://proxy.invalid' },
       '"proxy-url" is not supported',
     ],
     [{ 'client-certificate': 'admin.crt' }, {}, 'client-key is not'],
@@ -200,23 +199,14 @@ describe('kubeconfigs', () => {
     expect(() => loadKubeconfig(kubeconfigOf(user, clusterFields))).toThrow(message);
   });
 
-  it('proxy-url is ignored with a warning that hides the URL, if the server is verified', () => {
+  it('proxy-url is ignored with a warning that hides the URL, if the user asks for that', () => {
+    vi.stubEnv('TRIMAST_IGNORE_PROXY_URL', '1');
+    onTestFinished(() => void vi.unstubAllEnvs());
     const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
     const server = 'https://cluster.invalid:6443';
     const file = kubeconfigOf({ token: 't' }, { server, 'proxy-url': 'http://me:secret@proxy.invalid' });
     expect(loadKubeconfig(file).server).toBe(server);
     expect(warn.mock.calls).toEqual([[expect.stringMatching(/^(?!.*secret).*"proxy-url" is ignored/)]]);
-  });
-
-  const ownAddresses = Object.values(networkInterfaces()).flatMap((all = []) =>
-    all.map(({ address, family }) => (family === 'IPv6' ? `[${address}]` : address)),
-  );
-  it('proxy-url is rejected for a server on this machine, which may be a copy of the cluster', () => {
-    const names = ['localhost', 'LOCALHOST.', 'api.localhost', hostname()];
-    for (const host of [...names, '127.0.0.2', '0.0.0.0', '[::1]', '[::ffff:127.0.0.1]', ...ownAddresses]) {
-      const fields = { server: `https://${host}:6443`, 'proxy-url': 'http://proxy.invalid' };
-      expect(() => loadKubeconfig(kubeconfigOf({ token: 't' }, fields)), host).toThrow('"proxy-url" is not supported');
-    }
   });
 
   it('unsupported legacy credentials are ignored when the user has a token', () => {

@@ -38,3 +38,13 @@ test('inherited options are checked', () => {
   expect(() => accepted('list', Object.create({ namespace: {} }))).toThrow('must be of type string');
   expect(() => accepted('delete', { preconditions: Object.create({ id: 'u' }) })).toThrow('unknown option "id"');
 });
+
+test.each([{ namspace: 'a' }, { nodeName: 'n1' }, { params: { labelSelector: 'k=v' } }, { metadata: {} }])(
+  'list refuses %j, which may be meant as a filter',
+  (options) => expect(() => accepted('list', options)).toThrow('unknown option'),
+);
+
+test('inherited members that resemble filters are ignored in connect, and beside a selector', () => {
+  expect(accepted('connect', Object.create({ context: 'a', namespace: 'b' }))).toEqual({ context: 'a' });
+  expect(accepted('list', Object.create({ labelSelector: 'k=v', labels: {} }))).toEqual({ labelSelector: 'k=v' });
+});

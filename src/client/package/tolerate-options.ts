@@ -5,7 +5,11 @@
 import { type Call, checkOptions, knownOptions } from './check-options.ts';
 
 const readingCalls: readonly Call[] = ['get', 'list', 'watch', 'informer'];
-/** An ignored filter would return more objects than the caller meant, who may go on to delete them. */
+/**
+ * Only listed names are ignored, because any other may be a filter, without which the caller would get more objects
+ * than it meant, and may go on to delete them. `name` is part of a key that is passed as options.
+ */
+const harmlessInReads = /^(name|watch|allowWatchBookmarks)$/;
 const looksLikeFilter = /select|label|field|filter|query|where|namespace|^ns$/i;
 /** These options do not change what a write does to an object's content, or which cluster it goes to. */
 const harmlessEverywhere = /^(timeout(Ms|Seconds)?|signal|pretty|fieldManager)$/;
@@ -21,7 +25,7 @@ export function tolerateOptions<T>(call: Call, options: T, onIgnored: (message: 
   const kept: [string, unknown][] = [];
   for (const name of namesOf(options as object, types)) {
     const isKnown = Object.hasOwn(types, name);
-    if (!isKnown && isUnrelated(options as object, name)) continue;
+    if (!isKnown && isUnrelated(call, options as object, name)) continue;
     const value = (options as Readonly<Record<string, unknown>>)[name];
     if (isKnown) kept.push([name, converted(name, value, types[name]!)]);
     else if (!isHarmless(call, name)) kept.push([name, value]);
@@ -48,12 +52,14 @@ function namesOf(options: object, types: object): string[] {
 }
 
 /** A class may have members that are not meant as options. Only a filter or a dry run is too risky to ignore. */
-function isUnrelated(options: object, name: string): boolean {
-  return !Object.hasOwn(options, name) && !looksLikeFilter.test(name) && !/dry/i.test(name);
+function isUnrelated(call: Call, options: object, name: string): boolean {
+  if (Object.hasOwn(options, name) || /dry/i.test(name)) return false;
+  const hasSelector = 'labelSelector' in options || 'fieldSelector' in options;
+  return call === 'connect' || hasSelector || !looksLikeFilter.test(name);
 }
 
 function isHarmless(call: Call, name: string): boolean {
-  return harmlessEverywhere.test(name) || (readingCalls.includes(call) && !looksLikeFilter.test(name));
+  return harmlessEverywhere.test(name) || (readingCalls.includes(call) && harmlessInReads.test(name));
 }
 
 function converted(name: string, value: unknown, type: string): unknown {
