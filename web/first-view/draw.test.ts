@@ -24,7 +24,10 @@ const core = [resource('nodes', 'Node', 'Cluster'), resource('namespaces', 'Name
 function answerOf(path: string, user: string, mayList: readonly string[]): unknown {
   const room = { of: 1 };
   const node = { name: `node-of-${user}`, problem: hostile, isCordoned: false, cpu: room, memory: room, pods: room };
+  const subject = { kind: 'Node', name: node.name };
+  const problem = { kind: 'node-not-ready', severity: 'critical', subject, message: hostile, remedy: hostile };
   const answers: Record<string, unknown> = {
+    '/ui/problems?namespace=': { problems: [problem] },
     '/ui/session': { user, groups: [], namespaces: ['own'], signedIn: true },
     '/api': { items: [{ versions: [{ version: 'v1', resources: core }] }] },
     '/apis': {},
