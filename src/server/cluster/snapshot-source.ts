@@ -84,6 +84,7 @@ export async function sendSnapshot(
 /**
  * Receives a snapshot, and verifies each chunk's checksum and the chunk count.
  * @throws Error if the header does not arrive; later failures are thrown while iterating over `chunks`
+ * @deprecated Use {@link withSnapshot}, which also cancels the call.
  */
 export async function fetchSnapshot(client: GrpcClient<typeof ClusterService>): Promise<TakenSnapshot> {
   return receiveSnapshot(client.serverStream(ClusterService.method.snapshot, {}));
