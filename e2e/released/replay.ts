@@ -15,9 +15,13 @@ export async function replay(release: ReleasedCommit, scenario: Scenario, dir: s
     Object.fromEntries(Object.entries(stage).filter(([name]) => sections.has(name))),
   );
   const env = needsCompatibility ? { TRIMAST_CLI_COMPAT: commit } : {};
+  const isReleased = (step: Step) => {
+    const recorded = released.filter(({ title }) => title === step.title);
+    return withoutCorrections(commit, compare(recorded, [step])).length === 0;
+  };
   const replayed = await runScenario(
     { ...scenario, stages },
-    { commit, root: resolve(import.meta.dirname, '../..'), dir, env },
+    { commit, root: resolve(import.meta.dirname, '../..'), dir, env, isReleased },
   );
   const differences = Map.groupBy(withoutCorrections(commit, compare(released, replayed)), ({ title }) => title);
   return [...differences]

@@ -12,7 +12,11 @@ import type { Step } from './transcript.ts';
 
 /** Ends a command that hangs, so that the replay names the step. */
 const commandTimeoutMs = 120_000;
+/** How long the commands of one section may be repeated in all. */
 const settleMs = 60_000;
+/** Commands that only read. They show what members and controllers have reported so far. */
+const readOnlyCommand =
+  /^(status|get|logs|explain|certs$|certs -|\w+ (list|status|explain|where|show|get)\b|image check)/;
 
 export interface Target {
   /** The release whose steps are run. */
@@ -22,6 +26,8 @@ export interface Target {
   /** The directory of the local cluster. */
   readonly dir: string;
   readonly env?: Readonly<Record<string, string>>;
+  /** Whether a step gave the released output. A replay repeats a read-only command until it does. */
+  readonly isReleased?: (step: Step) => boolean;
 }
 
 export interface StepOptions {
@@ -36,7 +42,7 @@ export interface StepOptions {
 }
 
 export interface CommandOptions extends StepOptions {
-  /** Repeats a command that only reads, until its output matches this. After `settleMs`, the last output counts. */
+  /** Repeats a read-only command until its output matches this, so that a recording holds the settled state. */
   readonly until?: RegExp;
 }
 
@@ -63,6 +69,7 @@ export class Session {
   readonly name: string;
   readonly #section: string;
   readonly #literals: [string, string][] = [];
+  #settleLeftMs = settleMs;
 
   constructor(target: Target, section: string) {
     this.target = target;
@@ -85,15 +92,17 @@ export class Session {
 
   /** Records `trimast COMMAND`. Arguments are separated by spaces. */
   async cli(command: string, options: CommandOptions = {}): Promise<string> {
-    const deadlineMs = performance.now() + settleMs;
-    let output: Output;
-    do output = await this.execute(join(this.target.root, 'trimast'), command.split(' '));
-    while (options.until && !options.until.test(output.stdout) && performance.now() < deadlineMs);
-    const { code, stdout, stderr } = output;
-    const isJson = / -o json\b/.test(command) && /^[{[]/.test(stdout);
-    const comment = code === 0 ? undefined : textLines(stderr, [], this.#allLiterals())[0];
-    this.#add(`trimast ${command}`, `[exit ${code}]`, stdout, isJson, options, comment);
-    return stdout;
+    for (;;) {
+      const startMs = performance.now();
+      const { code, stdout, stderr } = await this.execute(join(this.target.root, 'trimast'), command.split(' '));
+      const isJson = / -o json\b/.test(command) && /^[{[]/.test(stdout);
+      const comment = code === 0 ? undefined : textLines(stderr, [], this.#allLiterals())[0];
+      this.#add(`trimast ${command}`, `[exit ${code}]`, stdout, isJson, options, comment);
+      const isSettled = options.until?.test(stdout) !== false && this.target.isReleased?.(this.steps.at(-1)!) !== false;
+      if (isSettled || !readOnlyCommand.test(command) || this.#settleLeftMs <= 0) return stdout;
+      this.steps.pop();
+      this.#settleLeftMs -= performance.now() - startMs;
+    }
   }
 
   /** Runs `trimast COMMAND` without recording it. */

@@ -1,7 +1,9 @@
 /** Tests the rule by which transcripts are compared, so that a replay cannot pass by hiding a difference. */
-import { expect, test } from 'vitest';
+import { resolve } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { jsonLines, textLines } from './normalize.ts';
-import { compare, formatTranscript, parseTranscript } from './transcript.ts';
+import { Session } from './session.ts';
+import { compare, formatTranscript, parseTranscript, type Step } from './transcript.ts';
 
 const changes = (released: string[], replayed: string[], mayGrow = false) =>
   compare(parseTranscript(formatTranscript('abc', [{ title: 'step', lines: released, comment: 'error' }])), [
@@ -37,4 +39,22 @@ test('only the named columns of a table are masked', () => {
     '',
     'log: a  12345',
   ]);
+});
+
+test.each([
+  ['certs', 'settled'],
+  ['volume list -o json', 'settled'],
+  ['certs rotate', 'early'],
+  ['delete pod list', 'early'],
+])('a replay repeats "%s" only if it is read-only', async (command, expected) => {
+  const outputs = ['early', 'settled'];
+  class ScriptedSession extends Session {
+    protected override execute = async () => ({ code: 0, stdout: outputs.shift()!, stderr: '' });
+  }
+  const root = resolve(import.meta.dirname, '../..');
+  const isReleased = ({ lines }: Step) => lines.includes('settled');
+  const session = new ScriptedSession({ commit: '21eb6bf', root, dir: '/nonexistent', isReleased }, 'section');
+  onTestFinished(() => session.close());
+  await session.cli(command);
+  expect(session.steps.map(({ lines }) => lines)).toEqual([['[exit 0]', expected]]);
 });

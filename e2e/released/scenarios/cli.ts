@@ -159,7 +159,7 @@ async function security(session: Session): Promise<void> {
   await session.send('POST', `/api/v1/namespaces/${session.name}/secrets`, { metadata: { name: 'empty' } });
   await session.cli('--version');
   await session.cli('certs', {
-    until: /^(?=.*\nnode )(?=.*\nload-balancer )/s,
+    until: /^(?=.*\nmaster )(?=.*\nnode )(?=.*\nload-balancer )/s,
     varying: ['UNTIL (UTC)', /\d+(?= days)/],
   });
   await session.cli('certs -o json', {
