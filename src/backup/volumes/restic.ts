@@ -1,18 +1,16 @@
 /** Runs restic 0.14 or later. Credentials go through its environment, and are removed from its error output. */
-import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { replaceFile } from '../../lib/fs/durable-file.ts';
+import { startProgram } from '../../lib/process/start-program.ts';
 import { type Repository, secretKeys } from './repository.ts';
 
 /** Enough for a list of about 100,000 snapshots. */
 const maxOutputBytes = 64 * 1024 * 1024;
 const maxErrorLines = 4;
 const maxLineLength = 300;
-/** After SIGINT, restic has this long to remove its lock. */
-const killAfterMs = 10_000;
 /**
  * The timeout for quick commands, such as listing snapshots. Newer restic versions retry an unreachable server for 15
  * minutes.
@@ -49,15 +47,16 @@ export async function runRestic(args: readonly string[], options: ResticOptions)
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const trust = repository.ca === undefined ? [] : [`--cacert=${await writeCa(folder, repository.ca)}`];
   const cache = options.bypassesCache ? ['--no-cache'] : [];
-  const deadline = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
-  const signal = AbortSignal.any([options.signal, deadline].filter((one) => one !== undefined));
-  signal.throwIfAborted();
   const [program, ...rest] = [...within, ...interruptedWithParent, 'restic', ...trust, ...cache, ...args];
-  const child = spawn(program!, rest, {
+  const { child, exited } = startProgram(program!, rest, {
+    timeoutMs: timeoutMs ?? { none: 'a backup or restore takes as long as its data needs' },
+    signal: options.signal,
     cwd: folder,
-    stdio: 'pipe',
+    input: options.input ?? '',
     // A separate process group lets a signal reach restic through the `within` wrapper.
-    detached: true,
+    hasOwnGroup: true,
+    // On SIGINT, restic removes its lock.
+    stopSignal: 'SIGINT',
     env: {
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => inherited.test(name))),
       ...repository.env,
@@ -66,38 +65,25 @@ export async function runRestic(args: readonly string[], options: ResticOptions)
       RESTIC_PROGRESS_FPS: '0.5',
     },
   });
-  // If restic exits without reading its input, its exit status says why.
-  child.stdin.on('error', () => undefined).end(options.input);
-  let killing: NodeJS.Timeout | undefined;
-  const stop = () => {
-    signalGroup(child.pid, 'SIGINT');
-    killing ??= setTimeout(() => signalGroup(child.pid, 'SIGKILL'), killAfterMs);
-  };
-  signal.addEventListener('abort', stop);
   const output: Buffer[] = [];
   let outputBytes = 0;
-  if (onLine) createInterface(child.stdout).on('line', onLine);
+  if (onLine) createInterface(child.stdout!).on('line', onLine);
   else
-    child.stdout.on('data', (chunk: Buffer) => {
+    child.stdout!.on('data', (chunk: Buffer) => {
       outputBytes += chunk.length;
       if (outputBytes <= maxOutputBytes) output.push(chunk);
     });
   let errors: string[] = [];
-  createInterface(child.stderr).on('line', (line) => {
+  createInterface(child.stderr!).on('line', (line) => {
     const text = errorText(line, repository);
     if (text !== undefined) options.onError?.(text);
     if (text !== undefined && !errors.includes(text)) errors = [...errors, text].slice(-maxErrorLines);
   });
-  const code = await new Promise<number | null>((resolve, reject) => {
-    child.once('error', (cause) => reject(new Error(`cannot run restic: ${cause.message}`, { cause })));
-    child.once('close', resolve);
-  }).finally(() => {
-    signal.removeEventListener('abort', stop);
-    clearTimeout(killing);
-  });
+  const { code, stoppedBy, startError } = await exited;
+  if (startError) throw new Error(`cannot run restic: ${startError.message}`, { cause: startError });
   const fail = (why: string) => new Error([`restic ${args[0]} ${why}`, errors.join('; ')].filter(Boolean).join(': '));
-  if (deadline?.aborted) throw fail(`got no result from ${repository.url} in ${timeoutMs! / 1000} s`);
-  if (signal.aborted) throw fail('was canceled');
+  if (stoppedBy === 'timeout') throw fail(`got no result from ${repository.url} in ${timeoutMs! / 1000} s`);
+  if (stoppedBy === 'abort') throw fail('was canceled');
   if (code === 127) throw fail('cannot run; install the package "restic"');
   if (code !== 0 && errors.some((text) => damagedIndex.test(text))) errors.push(indexAdvice);
   if (code !== 0) throw fail(code === null ? 'was killed' : 'failed');
@@ -138,14 +124,6 @@ export async function resticMinor(options: ResticOptions): Promise<number> {
 }
 
 const interruptedWithParent = process.platform === 'linux' ? ['setpriv', '--pdeathsig', 'INT', '--'] : [];
-
-function signalGroup(pid: number | undefined, name: NodeJS.Signals): void {
-  try {
-    if (pid !== undefined) process.kill(-pid, name);
-  } catch {
-    // The process has already exited.
-  }
-}
 
 async function writeCa(folder: string, pem: string): Promise<string> {
   // The file is named by the CA's hash, because jobs share the directory and a restore may read from a server with

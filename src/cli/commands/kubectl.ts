@@ -2,7 +2,8 @@
  * `trimast kubectl …`: runs the kubectl on PATH with this cluster's kubeconfig. Without kubectl, the commands in
  * `ownCommands` fall back to Trimast's equivalents, and the others fail.
  */
-import { spawn } from 'node:child_process';
+
+import { runInteractive } from '../../lib/process/start-program.ts';
 import { CliError } from '../cli-error.ts';
 import { findProgram } from '../host/detect-runtime.ts';
 import type { DirOption } from '../local-cluster/open-cluster.ts';
@@ -27,19 +28,8 @@ export async function kubectl(args: readonly string[], options: DirOption): Prom
     await createProgram().parseAsync([first, ...where, ...args.slice(1)], { from: 'user' });
     return;
   }
-  const child = spawn(program, args, { stdio: 'inherit', env: { ...process.env, KUBECONFIG: reached.kubeconfig } });
-  // The terminal sends Ctrl-C to kubectl too, so this process ignores it and exits after kubectl.
-  const ignore = () => undefined;
-  process.on('SIGINT', ignore);
-  const forward = () => child.kill('SIGTERM');
-  process.on('SIGTERM', forward);
-  try {
-    process.exitCode = await new Promise<number>((resolve, reject) => {
-      child.once('error', (cause) => reject(new CliError(`run ${program}: ${cause.message}`, { cause })));
-      child.once('exit', (code, signal) => resolve(code ?? (signal === 'SIGINT' ? 130 : 143)));
-    });
-  } finally {
-    process.off('SIGINT', ignore);
-    process.off('SIGTERM', forward);
-  }
+  const env = { ...process.env, KUBECONFIG: reached.kubeconfig };
+  const { code, signal, startError } = await runInteractive(program, args, { env });
+  if (startError) throw new CliError(`run ${program}: ${startError.message}`, { cause: startError });
+  process.exitCode = code ?? (signal === 'SIGINT' ? 130 : 143);
 }

@@ -1,7 +1,6 @@
 /** Builds the dashboard before a master starts from sources, that is, in a checkout or an npm installation. */
-import { execFile } from 'node:child_process';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
+import { runProgram } from '../../lib/process/run-program.ts';
 import { repositoryRoot } from '../host/program-paths.ts';
 import { hasSources, isBuildCurrent } from './page-sources.ts';
 
@@ -15,7 +14,7 @@ export async function ensurePages(): Promise<void> {
   if (!hasSources() || isBuildCurrent()) return;
   const flags = process.execArgv.filter((flag) => flag.startsWith('--preserve-symlinks'));
   const script = join(repositoryRoot, 'src/cli/dashboard/build-main.ts');
-  await promisify(execFile)(process.execPath, [...flags, script], { timeout: buildTimeoutMs });
+  await runProgram(process.execPath, [...flags, script], { timeoutMs: buildTimeoutMs });
 }
 
 let preparation: Promise<void> | undefined;

@@ -1,5 +1,6 @@
 /** Opens a URL in the local user's browser. */
-import { spawn } from 'node:child_process';
+
+import { startProgram } from '../../lib/process/start-program.ts';
 import { findProgram } from '../host/detect-runtime.ts';
 
 /** An opener that has not failed within this time is assumed to have found a browser. */
@@ -10,16 +11,15 @@ export async function openBrowser(address: string): Promise<boolean> {
   const program = openerOf(process.env, process.platform);
   const path = program?.includes('/') ? program : program && findProgram(program);
   if (!path) return false;
-  const child = spawn(path, [address], { stdio: 'ignore', detached: true });
+  const timeoutMs = { none: 'the opener may be the browser itself' };
+  const { child, exited } = startProgram(path, [address], { timeoutMs, stdio: 'ignore', hasOwnGroup: true });
   child.unref();
   return new Promise((resolve) => {
     const timer = setTimeout(() => resolve(true), settledMs);
-    const settle = (isOpen: boolean) => {
+    void exited.then(({ code }) => {
       clearTimeout(timer);
-      resolve(isOpen);
-    };
-    child.once('error', () => settle(false));
-    child.once('exit', (code) => settle(code === 0));
+      resolve(code === 0);
+    });
   });
 }
 

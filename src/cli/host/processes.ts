@@ -1,6 +1,6 @@
 /** Inspects operating system processes. A process is identified by PID and start time, because PIDs are reused. */
-import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { tryProgramSync } from '../../lib/process/run-program.ts';
 
 export interface ProcessIdentity {
   readonly pid: number;
@@ -14,6 +14,7 @@ export interface ProcessIdentity {
  */
 export type ProcessState = 'running' | 'paused' | 'ending';
 
+const psTimeoutMs = 60_000;
 const hasProc = existsSync('/proc/self/stat');
 
 /** Returns undefined if the process does not exist or is a zombie. */
@@ -89,15 +90,11 @@ export function parseProcStat(stat: string): { state: ProcessState; startTicks: 
 }
 
 function inspectPs(pid: number): (ProcessIdentity & { state: ProcessState }) | undefined {
-  try {
-    const line = execFileSync('ps', ['-o', 'stat=,lstart=', '-p', String(pid)], { encoding: 'utf8' }).trim();
-    const [state = 'Z', ...start] = line.split(/\s+/);
-    if (state.startsWith('Z')) return undefined;
-    return { pid, startTime: start.join(' '), state: state.startsWith('T') ? 'paused' : 'running' };
-  } catch {
-    // ps fails when no process has this pid.
-    return undefined;
-  }
+  // ps fails when no process has this pid.
+  const line = tryProgramSync('ps', ['-o', 'stat=,lstart=', '-p', String(pid)], psTimeoutMs);
+  const [state = 'Z', ...start] = line?.trim().split(/\s+/) ?? [];
+  if (state.startsWith('Z')) return undefined;
+  return { pid, startTime: start.join(' '), state: state.startsWith('T') ? 'paused' : 'running' };
 }
 
 /** Returns undefined if the file cannot be read, because a process may exit while it is being inspected. */

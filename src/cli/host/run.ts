@@ -1,5 +1,5 @@
 /** Runs another program and waits for it. */
-import { spawn } from 'node:child_process';
+import { tryProgram } from '../../lib/process/run-program.ts';
 
 export interface RunResult {
   readonly exitCode: number;
@@ -16,31 +16,18 @@ const patienceMs = 5 * 60_000;
  * Resolves even if the program fails, so the caller checks `exitCode`.
  * @throws Error if the program cannot be started
  */
-export function tryRun(
+export async function tryRun(
   command: string,
   args: readonly string[],
   input = '',
   timeoutMs = patienceMs,
 ): Promise<RunResult> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'pipe'], timeout: timeoutMs, killSignal: 'SIGKILL' });
-    let stdout = '';
-    let stderr = '';
-    child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
-      stdout += chunk;
-    });
-    child.stderr.setEncoding('utf8').on('data', (chunk: string) => {
-      stderr += chunk;
-    });
-    child.once('error', (cause) => reject(new Error(`run ${command}: ${cause.message}`, { cause })));
-    child.once('close', (code, signal) => {
-      const why = child.killed ? `timed out after ${timeoutMs / 1000} s` : `terminated by ${signal}`;
-      resolve({ exitCode: code ?? 128, stdout, stderr: signal ? stderr + why : stderr });
-    });
-    // Ignores a failed write to stdin: a program that exits without reading its input reports the reason on stderr.
-    child.stdin.on('error', () => child.stdin.destroy());
-    child.stdin.end(input);
-  });
+  const result = await tryProgram(command, args, { input, timeoutMs: timeoutMs || { none: 'the caller passed 0' } });
+  const { code, signal, stdout, stderr, startError } = result;
+  if (startError) throw new Error(`run ${command}: ${startError.message}`, { cause: startError });
+  if (result.isTruncated) return { exitCode: 128, stdout, stderr: `${stderr}printed too much` };
+  const why = result.stoppedBy ? `timed out after ${timeoutMs / 1000} s` : `terminated by ${signal}`;
+  return { exitCode: code ?? 128, stdout, stderr: signal ? stderr + why : stderr };
 }
 
 /**

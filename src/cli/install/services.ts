@@ -3,10 +3,10 @@
  * background.
  */
 
-import { spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
 import { makeDirectorySync, removeDurablySync } from '../../lib/fs/durable-file.ts';
 import { masterAccountName } from '../../lib/fs/master-account.ts';
+import { startDaemon } from '../../lib/process/start-program.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
 import { CliError } from '../cli-error.ts';
 import { findProgram } from '../host/detect-runtime.ts';
@@ -123,17 +123,12 @@ function plainServices(paths: MachinePaths, foreground: boolean): Services {
       const log = openSync(logOf(paths, supervisorName), 'a', 0o600);
       try {
         const args = [...process.execArgv, mainScript, 'run'];
-        const child = spawn(process.execPath, args, { cwd: '/', detached: true, stdio: ['ignore', log, log] });
-        await new Promise<void>((resolve, reject) => {
-          child.once('spawn', resolve);
-          child.once('error', (cause) =>
-            reject(new CliError(`cannot start "trimast run": ${cause.message}`, { cause })),
-          );
+        const pid = await startDaemon(process.execPath, args, { cwd: '/', log }).catch((cause: Error) => {
+          throw new CliError(`cannot start "trimast run": ${cause.message}`, { cause });
         });
-        child.unref();
         // The supervisor writes this PID file too. Writing it here prevents a second supervisor from starting in the
         // meantime.
-        const identity = inspectProcess(child.pid!);
+        const identity = inspectProcess(pid);
         if (identity) writePidFile(paths.runDir, supervisorName, identity);
       } finally {
         closeSync(log);

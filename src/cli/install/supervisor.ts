@@ -3,10 +3,10 @@
  * started, and restarted when it exits. Services left by a killed supervisor are adopted. Pods are children of
  * containerd's shims, so they survive an exit of the supervisor or of a service.
  */
-import { spawn } from 'node:child_process';
 import { closeSync, copyFileSync, existsSync, mkdirSync, openSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { startDaemon } from '../../lib/process/start-program.ts';
 import { runtimeEnvironment } from '../../lib/runtime-tuning/runtime-flags.ts';
 import { CliError } from '../cli-error.ts';
 import { removePidFile, runningProcess, writePidFile } from '../host/pid-file.ts';
@@ -95,18 +95,9 @@ async function start(paths: MachinePaths, service: ServiceName): Promise<void> {
       : await programCommand(service, configOf(paths, service));
   const log = openSync(logOf(paths, service), 'a', 0o600);
   try {
-    const child = spawn(program!, args, {
-      cwd: '/',
-      detached: true,
-      stdio: ['ignore', log, log],
-      env: { ...process.env, ...(service !== 'containerd' && runtimeEnvironment(service)) },
-    });
-    await new Promise<void>((resolve, reject) => {
-      child.once('spawn', resolve);
-      child.once('error', reject);
-    });
-    child.unref();
-    const identity = inspectProcess(child.pid!);
+    const env = { ...process.env, ...(service !== 'containerd' && runtimeEnvironment(service)) };
+    const pid = await startDaemon(program!, args, { cwd: '/', env, log });
+    const identity = inspectProcess(pid);
     if (identity) writePidFile(paths.runDir, service, identity);
   } finally {
     closeSync(log);

@@ -2,9 +2,9 @@
  * Kubernetes' credential plugins (`exec` in a kubeconfig): a program prints an ExecCredential, valid until it expires
  * or is rejected.
  */
-import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';
 import { isatty } from 'node:tty';
+import { tryProgram } from '../../lib/process/run-program.ts';
 import type { CredentialSource, Credentials } from './source.ts';
 
 const apiVersions = ['client.authentication.k8s.io/v1', 'client.authentication.k8s.io/v1beta1'];
@@ -82,12 +82,17 @@ export class ExecPlugin implements CredentialSource {
     }
   }
 
-  #run(): Promise<string> {
+  async #run(): Promise<string> {
     const { apiVersion, args, env, provideClusterInfo, interactiveMode } = this.#config;
     const interactive = interactiveMode !== 'Never' && isatty(0);
     if (interactiveMode === 'Always' && !interactive) throw new Error('it needs a terminal (interactiveMode: Always)');
     const spec = { interactive, ...(provideClusterInfo && { cluster: this.#cluster }) };
-    const child = spawn(this.#command, args ?? [], {
+    const result = await tryProgram(this.#command, args ?? [], {
+      timeoutMs,
+      maxOutputBytes,
+      sparesDescendants: true,
+      // The request fails at the limit, even if the plugin cannot be killed.
+      mayHangInKernel: true,
       stdio: [interactive ? 'inherit' : 'ignore', 'pipe', 'inherit'],
       env: {
         ...process.env,
@@ -95,24 +100,11 @@ export class ExecPlugin implements CredentialSource {
         KUBERNETES_EXEC_INFO: JSON.stringify({ apiVersion, kind: 'ExecCredential', spec }),
       },
     });
-    const { promise, resolve, reject } = Promise.withResolvers<string>();
-    const abandon = (problem: string) => {
-      reject(new Error(problem));
-      child.kill('SIGKILL');
-      child.stdout.destroy();
-    };
-    const timer = setTimeout(() => abandon(`it did not finish within ${timeoutMs} ms`), timeoutMs);
-    let output = '';
-    child.stdout.setEncoding('utf8').on('data', (text: string) => {
-      output += text;
-      if (output.length > maxOutputBytes) abandon(`it printed more than ${maxOutputBytes} bytes`);
-    });
-    child.on('error', reject);
-    child.once('close', (code, signal) => {
-      if (code === 0) resolve(output);
-      else reject(new Error(`it failed with ${signal ?? `exit code ${code}`}`));
-    });
-    return promise.finally(() => clearTimeout(timer));
+    if (result.startError) throw result.startError;
+    if (result.isTruncated) throw new Error(`it printed more than ${maxOutputBytes} bytes`);
+    if (result.stoppedBy) throw new Error(`it did not finish within ${timeoutMs} ms`);
+    if (result.code !== 0) throw new Error(`it failed with ${result.signal ?? `exit code ${result.code}`}`);
+    return result.stdout;
   }
 }
 

@@ -13,11 +13,10 @@
  *
  * The lifeline only speeds up detection. If it is unreachable or not running, peers notice when their streams close.
  */
-import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import type { Writable } from 'node:stream';
-import { dependentCommand } from '../process/dependent-process.ts';
+import { startProgram } from '../process/start-program.ts';
 
 /**
  * The idle time before TCP keep-alive probes start. They detect a machine that disappeared without closing its
@@ -63,8 +62,8 @@ export async function holdLifeline(host: string, port: number): Promise<Lifeline
     server.listen({ host, port, backlog });
     await once(server, 'listening');
     const { port: bound } = server.address() as AddressInfo;
-    const holder = await start(descriptorOf(server));
-    return { port: bound, descriptor: descriptorOf(holder.stdin), release: () => void holder.stdin.destroy() };
+    const input = await start(descriptorOf(server));
+    return { port: bound, descriptor: descriptorOf(input), release: () => void input.destroy() };
   } finally {
     server.close();
   }
@@ -78,13 +77,19 @@ export async function tieLifeline(descriptor: number): Promise<void> {
   await start(descriptor);
 }
 
-/** Spawns a process that only keeps `descriptor` open, until its input closes or the calling thread exits. */
-async function start(descriptor: number): Promise<ChildProcessByStdio<Writable, null, null>> {
-  const [command, ...args] = dependentCommand('/bin/sh', ['-c', 'read -r nothing', 'trimast-lifeline']);
-  const child = spawn(command, args, { stdio: ['pipe', 'ignore', 'ignore', descriptor] });
+/**
+ * Spawns a process that only keeps `descriptor` open, until its input closes or the calling thread exits. Returns that
+ * input.
+ */
+async function start(descriptor: number): Promise<Writable> {
+  const { child } = startProgram('/bin/sh', ['-c', 'read -r nothing', 'trimast-lifeline'], {
+    timeoutMs: { none: 'it runs as long as this process' },
+    diesWithParent: true,
+    stdio: ['pipe', 'ignore', 'ignore', descriptor],
+  });
   await once(child, 'spawn');
   child.unref();
-  return child as unknown as ChildProcessByStdio<Writable, null, null>;
+  return child.stdin!;
 }
 
 function descriptorOf(socket: Server | Writable): number {

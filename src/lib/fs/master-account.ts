@@ -1,9 +1,11 @@
 /** The system account that masters run as, and a helper that preserves its access when root writes files. */
-import { spawnSync } from 'node:child_process';
 import { fchmodSync, fchownSync, fstatSync, lstatSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { tryProgramSync } from '../process/run-program.ts';
 
 export const masterAccountName = 'trimast';
+/** The lookup may go to a directory server. */
+const lookupTimeoutMs = 5 * 60_000;
 
 export interface Account {
   readonly uid: number;
@@ -13,7 +15,7 @@ export interface Account {
 /** Returns undefined if `id` does not find the account on this host, or if its uid is 0. */
 export function findMasterAccount(): Account | undefined {
   const id = (option: string) =>
-    Number.parseInt(spawnSync('id', [option, masterAccountName], { encoding: 'utf8' }).stdout, 10);
+    Number.parseInt(tryProgramSync('id', [option, masterAccountName], lookupTimeoutMs) ?? '', 10);
   const uid = id('-u');
   return uid > 0 ? { uid, gid: id('-g') } : undefined;
 }

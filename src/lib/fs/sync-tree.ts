@@ -1,8 +1,7 @@
 /** Syncs files that another program has written. */
-import { execFile } from 'node:child_process';
 import { opendir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
+import { runProgram } from '../process/run-program.ts';
 import { syncPath } from './durable-file.ts';
 
 /**
@@ -32,5 +31,5 @@ async function syncEach(directory: string): Promise<void> {
 
 /** Syncs the whole file system that holds `path`. */
 export async function syncFileSystem(path: string): Promise<void> {
-  await promisify(execFile)('sync', ['-f', path]);
+  await runProgram('sync', ['-f', path], { timeoutMs: { none: 'it takes as long as the disk needs' } });
 }

@@ -1,8 +1,9 @@
 /** Runs a system tool with limits on time and output. */
-import { execFile } from 'node:child_process';
+
+import type { ProgramError } from './program-error.ts';
+import { runProgram } from './run-program.ts';
 
 const timeoutMs = 60_000;
-const maxOutputBytes = 64 * 1024 * 1024;
 
 /**
  * Returns the tool's standard output.
@@ -11,15 +12,9 @@ const maxOutputBytes = 64 * 1024 * 1024;
  * standard error, if any.
  */
 export function runTool(program: string, args: readonly string[], input = ''): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const env = { ...process.env, LC_ALL: 'C', PATH: `${process.env.PATH ?? '/usr/bin'}:/usr/sbin:/sbin` };
-    const options = { env, timeout: timeoutMs, killSignal: 'SIGKILL', maxBuffer: maxOutputBytes } as const;
-    const { stdin } = execFile(program, args, options, (cause, stdout, stderr) => {
-      if (cause) reject(new Error(`${program} failed: ${stderr.trim() || cause.message}`, { cause }));
-      else resolve(stdout);
-    });
-    // Ignores errors on stdin: a tool that exits without reading its input reports the reason itself.
-    stdin?.on('error', () => stdin.destroy()).end(input);
+  const env = { ...process.env, LC_ALL: 'C', PATH: `${process.env.PATH ?? '/usr/bin'}:/usr/sbin:/sbin` };
+  return runProgram(program, args, { env, input, timeoutMs }).catch((cause: Partial<ProgramError>) => {
+    throw new Error(`${program} failed: ${cause.stderr?.trim() || cause.message}`, { cause });
   });
 }
 

@@ -2,13 +2,13 @@
  * Follows the node's systemd journal with `journalctl`. The cursor of the last stored event is saved in a file, from
  * which the next start resumes.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { type RunningProgram, startProgram } from '../../lib/process/start-program.ts';
 import { decodeText } from '../events/decode-text.ts';
 import type { LogRecord, LogSource } from '../record.ts';
 
@@ -35,7 +35,7 @@ export function hasJournal(): boolean {
 export class JournalReader {
   readonly #options: JournalOptions;
   readonly #source: LogSource;
-  #child: ChildProcess | undefined;
+  #journalctl: RunningProgram | undefined;
   #cancelTimer: (() => void) | undefined;
   #isStopped = false;
   #done: Promise<void>;
@@ -49,7 +49,7 @@ export class JournalReader {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#cancelTimer?.();
-    this.#child?.kill();
+    this.#journalctl?.stop();
     await this.#done;
   }
 
@@ -71,12 +71,15 @@ export class JournalReader {
     const cursor = await readFile(cursorFile, 'utf8').catch(() => '');
     const from = cursor === '' ? ['--lines=0'] : [`--after-cursor=${cursor}`, '--lines=all'];
     const [command, ...own] = program;
-    const child = spawn(command, [...own, '--output=json', '--all', '--follow', '--quiet', ...from], {
+    const journalctl = startProgram(command, [...own, '--output=json', '--all', '--follow', '--quiet', ...from], {
+      timeoutMs: { none: 'it follows the journal until it is stopped' },
+      stopSignal: 'SIGTERM',
       stdio: ['ignore', 'pipe', 'ignore'],
     });
-    this.#child = child;
+    this.#journalctl = journalctl;
+    const { child } = journalctl;
     const failed = new Promise<never>((_, reject) => child.once('error', reject));
-    const lines = createInterface({ input: child.stdout });
+    const lines = createInterface({ input: child.stdout! });
     let batch: LogRecord[] = [];
     let last = '';
     let writing: Promise<void> | undefined;
@@ -106,7 +109,7 @@ export class JournalReader {
     try {
       await Promise.race([read(), failed]);
     } finally {
-      child.kill();
+      journalctl.stop();
     }
   }
 }

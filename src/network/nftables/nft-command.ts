@@ -3,17 +3,16 @@
  * scripts, the in-process library. The kernel reports the name of the program that changed the rules, so this
  * distinguishes Trimast's changes from those of others.
  */
-import { spawn } from 'node:child_process';
 import { access, constants, mkdir, rm, symlink } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { spawnDependent } from '../../lib/process/dependent-process.ts';
+import { tryProgram } from '../../lib/process/run-program.ts';
 import { loadNftLibrary } from './nft-library.ts';
 import { QuickScripts } from './quick-scripts.ts';
 
 /** At most 15 bytes, the kernel's limit on a process name. */
 export const ownProgramName = 'trimast-nft';
 const timeoutMs = 60_000;
-const maxErrorBytes = 64 * 1024;
 const maxErrorLength = 600;
 const maxListBytes = 256 * 2 ** 20;
 const usualFolders = ['/usr/sbin', '/sbin', '/usr/local/sbin', '/usr/bin'];
@@ -109,34 +108,17 @@ async function findProgram(name: string): Promise<string> {
   throw new Error(`the program "${name}" is not installed: Services and network policies need it (package nftables)`);
 }
 
-function run(
+async function run(
   path: string,
   args: readonly string[],
   input = '',
 ): Promise<{ code: number; output: string; error: string }> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(path, args, { timeout: timeoutMs, killSignal: 'SIGKILL' });
-    const chunks: Buffer[] = [];
-    let bytes = 0;
-    let error = '';
-    child.stdout.on('data', (chunk: Buffer) => {
-      bytes += chunk.length;
-      if (bytes > maxListBytes) child.kill('SIGKILL');
-      else chunks.push(chunk);
-    });
-    child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      if (error.length < maxErrorBytes) error += text;
-    });
-    child.on('error', reject);
-    child.on('close', (code, signal) =>
-      resolve({
-        code: code ?? 1,
-        output: Buffer.concat(chunks).toString(),
-        error: error || `the process ended with ${signal ?? `exit code ${code}`}`,
-      }),
-    );
-    // Ignore write errors if the program exits early. Its exit status reports the cause.
-    child.stdin.on('error', () => undefined);
-    child.stdin.end(input);
-  });
+  const result = await tryProgram(path, args, { input, timeoutMs, maxOutputBytes: maxListBytes });
+  const { code, signal, stdout, stderr, startError } = result;
+  if (startError) throw startError;
+  return {
+    code: result.isTruncated ? 1 : (code ?? 1),
+    output: stdout,
+    error: stderr || `the process ended with ${signal ?? `exit code ${code}`}`,
+  };
 }

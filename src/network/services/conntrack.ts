@@ -3,14 +3,11 @@
  * had no endpoints. The kernel applies NAT rules only to a flow's first packet, and UDP flows are never closed, so an
  * active flow would keep its old destination. One listing per IP family serves all Services, and usually finds nothing.
  */
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import type { Logger } from '../../lib/logger.ts';
+import { runProgram } from '../../lib/process/run-program.ts';
 import type { StaleFlows } from './planner.ts';
 
-const run = promisify(execFile);
 const timeoutMs = 10_000;
-const maxOutputBytes = 64 * 2 ** 20;
 /**
  * Above this many stale endpoints, all flows to their Service addresses are deleted, including those to live endpoints.
  */
@@ -58,7 +55,7 @@ export async function forgetStaleFlows(flows: readonly StaleFlows[], logger: Log
 
 async function conntrack(args: readonly string[], logger: Logger): Promise<string> {
   try {
-    return (await run('conntrack', args, { timeout: timeoutMs, maxBuffer: maxOutputBytes })).stdout;
+    return await runProgram('conntrack', args, { timeoutMs });
   } catch (error) {
     const { code, stderr = '' } = error as { code?: string | number; stderr?: string };
     // conntrack exits with 1 if there was nothing to delete.

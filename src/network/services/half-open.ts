@@ -4,14 +4,11 @@
  * connection that reuses the source port. Once the entry is deleted, the next packet follows the current rules.
  * Established connections are not affected.
  */
-import { execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import type { Logger } from '../../lib/logger.ts';
+import { runProgram } from '../../lib/process/run-program.ts';
 
-const run = promisify(execFile);
 const timeoutMs = 10_000;
-const maxOutputBytes = 64 * 2 ** 20;
 /** Above this many former endpoints, one command deletes all half-open entries of the IP family and protocol. */
 const maxCommands = 50;
 
@@ -50,7 +47,7 @@ export async function forgetHalfOpen(endpoints: readonly Endpoints[], logger: Lo
 
 async function conntrack(args: string[], logger: Logger): Promise<string> {
   try {
-    return (await run('conntrack', args, { timeout: timeoutMs, maxBuffer: maxOutputBytes })).stdout;
+    return await runProgram('conntrack', args, { timeoutMs });
   } catch (error) {
     const { code, stderr = '' } = error as { code?: string | number; stderr?: string };
     // conntrack exits with 1 if there was nothing to delete. The UDP cleanup reports a missing program.

@@ -2,12 +2,11 @@
  * Creates, configures and removes the WireGuard device: the kernel's, or else that of `wireguard-go`. `wg` configures
  * both, and both outlive the agent.
  */
-import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { tryProgram } from '../../lib/process/run-program.ts';
 import { isMissingTool, runTool } from '../../lib/process/run-tool.ts';
 import { devicePrefix, routeTable, wireguardPort } from './names.ts';
 import { confinedKeyDirectory, removeKeyCopy, setPrivateKey, UnreadableKeyError } from './set-private-key.ts';
@@ -117,20 +116,14 @@ async function requireWg(): Promise<void> {
 async function startUserspace(name: string): Promise<void> {
   // Pass only PATH. With LOG_LEVEL set, the daemon would keep the stdout pipe open.
   const env = { PATH: process.env.PATH };
-  const child = spawn('wireguard-go', [name], {
+  const { code, signal, stdout, startError } = await tryProgram('wireguard-go', [name], {
     env,
     cwd: '/',
-    detached: true,
+    hasOwnGroup: true,
     stdio: ['ignore', 'pipe', 'ignore'],
-    timeout: startTimeoutMs,
+    timeoutMs: startTimeoutMs,
   });
-  let output = '';
-  child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
-    output = (output + chunk).slice(-maxMessageLength);
-  });
-  const [code] = await once(child, 'close').catch((error: NodeJS.ErrnoException) => {
-    throw error.code === 'ENOENT' ? new Error(missingDevice) : error;
-  });
-  if (code !== 0)
-    throw new Error(`wireguard-go did not start: ${output.trim() || `exit status ${code ?? child.signalCode}`}`);
+  if (startError) throw startError.code === 'ENOENT' ? new Error(missingDevice) : startError;
+  const output = stdout.slice(-maxMessageLength).trim();
+  if (code !== 0) throw new Error(`wireguard-go did not start: ${output || `exit status ${code ?? signal}`}`);
 }

@@ -2,12 +2,11 @@
  * Builds single-layer container images from files, without Docker. The result is a tar archive with an OCI image layout
  * and Docker's manifest.json, so that any image loader can read it. The same input gives the same digest.
  */
-import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { makeDirectory, replaceFile } from '../../lib/fs/durable-file.ts';
+import { runProgram } from '../../lib/process/run-program.ts';
 import { findStaticBusybox } from './find-busybox.ts';
 import { pauseProgram } from './pause-program.ts';
 import { type TarEntry, writeTar } from './tar-writer.ts';
@@ -94,7 +93,7 @@ export async function buildBaseImages(
 /** Writes `busybox.tar` into `outDir`, and returns its path. */
 export async function buildBusyboxImage(outDir: string, program: string): Promise<string> {
   const busybox = await readProgram(program, 'busybox-static');
-  const { stdout } = await promisify(execFile)(program, ['--list'], { timeout: 10_000 });
+  const stdout = await runProgram(program, ['--list'], { timeoutMs: 10_000 });
   const applets = stdout.split('\n').filter((name) => name !== '' && name !== 'busybox');
   await makeDirectory(outDir, 0o777);
   return writeArchive(join(outDir, 'busybox.tar'), {

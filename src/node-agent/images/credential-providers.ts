@@ -3,13 +3,14 @@
  * A plugin reads a request with the image name on stdin, and writes credentials per registry and a cache duration to
  * stdout. These credentials are used for the image pulls of every pod.
  */
-import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../lib/clock.ts';
 import { decodeText } from '../../lib/config/decode-text.ts';
 import { normalizeReference } from '../../lib/image-reference.ts';
 import type { Logger } from '../../lib/logger.ts';
+import type { ProgramError } from '../../lib/process/program-error.ts';
+import { runProgram } from '../../lib/process/run-program.ts';
 import { type CredentialProvider, parseDuration, parseProviderConfig } from './credential-provider-config.ts';
 import { type Credential, matchingAuths } from './registry-auth.ts';
 import { matchesRegistry } from './registry-pattern.ts';
@@ -126,14 +127,13 @@ function parseAnswer(text: string, apiVersion: string): Answer {
 
 function execute({ name, args, env }: CredentialProvider, binDir: string, input: string): Promise<string> {
   const variables = Object.fromEntries(env.map((one) => [one.name, one.value]));
-  const options = { env: { ...process.env, ...variables }, timeout: RUN_TIMEOUT_MS, maxBuffer: MAX_ANSWER_BYTES };
-  return new Promise((resolve, reject) => {
-    const child = execFile(join(binDir, name), args, options, (error, stdout, stderr) => {
-      if (error) reject(new Error(`${error.message.split('\n')[0]}: ${stderr.slice(0, 1_000)}`, { cause: error }));
-      else resolve(stdout);
-    });
-    // A provider may exit without reading its input, so EPIPE is ignored.
-    child.stdin?.on('error', () => undefined);
-    child.stdin?.end(input);
+  return runProgram(join(binDir, name), args, {
+    env: { ...process.env, ...variables },
+    input,
+    timeoutMs: RUN_TIMEOUT_MS,
+    maxOutputBytes: MAX_ANSWER_BYTES,
+    stopSignal: 'SIGTERM',
+  }).catch((cause: Error & Partial<ProgramError>) => {
+    throw new Error(`${cause.message.split('\n')[0]}: ${cause.stderr?.slice(0, 1_000) ?? ''}`, { cause });
   });
 }

@@ -1,16 +1,13 @@
 /** Runs iproute2's `ip` in the agent's network namespace. */
-import { execFile, spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
-import { promisify } from 'node:util';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { spawnDependent } from '../../lib/process/dependent-process.ts';
+import { runProgram, tryProgram } from '../../lib/process/run-program.ts';
 
 const commandTimeoutMs = 5_000;
-const maxOutputBytes = 64 * 1024 * 1024;
 const monitorPauseMs = 1_000;
 const maxLineBytes = 64 * 1024;
-const run = promisify(execFile);
 
 /** One entry of `ip -json address show`. */
 export interface IpLink {
@@ -23,8 +20,7 @@ export interface IpLink {
 
 /** Runs `ip` and returns its output. @throws Error with the program's error output */
 export async function ip(...args: string[]): Promise<string> {
-  const { stdout } = await run('ip', args, { timeout: commandTimeoutMs, maxBuffer: maxOutputBytes });
-  return stdout;
+  return runProgram('ip', args, { timeoutMs: commandTimeoutMs });
 }
 
 /** Returns the parsed output of `ip -json …`. Empty output means an empty list. */
@@ -38,22 +34,13 @@ export async function ipJson<T>(...args: string[]): Promise<T[]> {
  * ignored.
  * @throws Error if `ip` cannot be started, or if it fails without `force`
  */
-export function ipBatch(lines: readonly string[], options: { force?: boolean } = {}): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const args = [...(options.force ? ['-force'] : []), '-batch', '-'];
-    const child = spawn('ip', args, { stdio: ['pipe', 'ignore', 'pipe'], timeout: commandTimeoutMs });
-    let said = '';
-    child.stderr.setEncoding('utf8').on('data', (chunk: string) => {
-      said = (said + chunk).slice(0, maxLineBytes);
-    });
-    child.once('error', reject);
-    child.once('close', (code, signal) => {
-      if (code === 0 || options.force) resolve();
-      else reject(new Error(`ip -batch: ${said.trim() || `exited with ${signal ?? code}`}`));
-    });
-    child.stdin.on('error', () => child.stdin.destroy());
-    child.stdin.end(`${lines.join('\n')}\n`);
-  });
+export async function ipBatch(lines: readonly string[], options: { force?: boolean } = {}): Promise<void> {
+  const args = [...(options.force ? ['-force'] : []), '-batch', '-'];
+  const input = `${lines.join('\n')}\n`;
+  const { code, signal, stderr, startError } = await tryProgram('ip', args, { input, timeoutMs: commandTimeoutMs });
+  if (startError) throw startError;
+  if (code !== 0 && !options.force)
+    throw new Error(`ip -batch: ${stderr.slice(0, maxLineBytes).trim() || `exited with ${signal ?? code}`}`);
 }
 
 /**

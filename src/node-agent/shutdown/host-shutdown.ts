@@ -2,11 +2,11 @@
  * Stops the pods when the host shuts down. In every other case, pods keep running when the agent exits. systemd stops
  * the agent before containerd and the network, and waits for it, so the agent can give pods their grace period.
  */
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { tryProgram } from '../../lib/process/run-program.ts';
 import { createCriRuntime } from '../runtime/cri/cri-runtime.ts';
 import { stopPods } from './stop-pods.ts';
 
@@ -71,10 +71,7 @@ export async function stopPodsOnHostShutdown(options: HostShutdownOptions): Prom
 /** Whether systemd reports that the host is stopping. False without systemd, or if it does not respond. */
 async function isHostShuttingDown(): Promise<boolean> {
   if (!existsSync('/run/systemd/system')) return false;
-  // The error is ignored, because the exit code is non-zero in every state but "running".
-  return new Promise((resolve) => {
-    execFile('systemctl', ['is-system-running'], { timeout: askTimeoutMs }, (_, state) =>
-      resolve(state.trim() === 'stopping'),
-    );
-  });
+  // The exit code is ignored, because it is non-zero in every state but "running".
+  const { stdout } = await tryProgram('systemctl', ['is-system-running'], { timeoutMs: askTimeoutMs });
+  return stdout.trim() === 'stopping';
 }

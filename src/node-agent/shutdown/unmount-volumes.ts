@@ -2,10 +2,10 @@
  * Unmounts pods' volumes at a host's shutdown. Once the agent has exited, systemd logs out of iSCSI targets and stops
  * the network, and a file system that is still mounted then loses its last writes.
  */
-import { execFile } from 'node:child_process';
 import { realpath } from 'node:fs/promises';
 import { type MountPoint, readMounts } from '../../lib/fs/mountinfo.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { tryProgram } from '../../lib/process/run-program.ts';
 
 /**
  * The timeout of one unmount attempt. Both attempts fit in the part of `TimeoutStopSec` that remains after the pods'
@@ -43,11 +43,11 @@ function mountsByDevice(mounts: readonly MountPoint[], roots: readonly string[])
 
 /** Does not wait for a process that is stuck in the kernel. The caller reports what is left. */
 function unmount(targets: readonly string[]): Promise<void> {
-  return new Promise((resolve) => {
+  const timeoutMs = { none: 'it may still be writing data, and then goes on to the remaining targets' };
+  return new Promise((resolve, reject) => {
     const timer = setTimeout(resolve, roundTimeoutMs);
-    execFile('umount', ['--no-canonicalize', ...targets], () => {
-      clearTimeout(timer);
-      resolve();
-    });
+    tryProgram('umount', ['--no-canonicalize', ...targets], { timeoutMs })
+      .finally(() => clearTimeout(timer))
+      .then(() => resolve(), reject);
   });
 }

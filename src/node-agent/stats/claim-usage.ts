@@ -2,9 +2,9 @@
  * Measures the usage of the volumes behind PersistentVolumeClaims. CSI drivers report their own. For other volumes, a
  * separate process queries the file system, so that an unresponsive server blocks that process and not the agent.
  */
-import { execFile } from 'node:child_process';
 import { readlink } from 'node:fs/promises';
 import type { Clock } from '../../lib/clock.ts';
+import { tryProgram } from '../../lib/process/run-program.ts';
 import type { VolumeState, VolumeUsage } from '../volumes/volume-state.ts';
 import { type Labels, MetricsText } from './metrics-text.ts';
 
@@ -64,11 +64,12 @@ export class ClaimVolumes {
   }
 }
 
-function statInChildProcess(place: string): Promise<VolumeUsage | undefined> {
-  return new Promise((resolve) => {
-    const args = ['--file-system', '--format=%S %b %f %a %c %d', place];
-    execFile('stat', args, (error, text) => resolve(error ? undefined : readUsage(text)));
+async function statInChildProcess(place: string): Promise<VolumeUsage | undefined> {
+  const timeoutMs = { none: 'callers do not wait for it, and while it hangs no second one starts for the volume' };
+  const { code, stdout } = await tryProgram('stat', ['--file-system', '--format=%S %b %f %a %c %d', place], {
+    timeoutMs,
   });
+  return code === 0 ? readUsage(stdout) : undefined;
 }
 
 function readUsage(text: string): VolumeUsage {

@@ -4,13 +4,12 @@
  * The order of opening does not matter: with epoll, a FIFO opened for non-blocking reads reports EOF only after a
  * writer has opened and closed it, and one opened for reading and writing always has a reader.
  */
-import { execFile } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
+import { runProgram } from '../../lib/process/run-program.ts';
 
 export type FifoName = 'stdin' | 'stdout' | 'stderr';
 
@@ -25,7 +24,7 @@ export interface Fifos {
   dispose(): Promise<void>;
 }
 
-const run = promisify(execFile);
+const mkfifoTimeoutMs = 60_000;
 
 export async function createFifos(wanted: Readonly<Record<FifoName, boolean>>): Promise<Fifos> {
   // The directory has mode 0700, so only root, which shims run as, can access it.
@@ -45,7 +44,7 @@ export async function createFifos(wanted: Readonly<Record<FifoName, boolean>>): 
   };
   try {
     const files = Object.values(paths).filter((file) => file !== '');
-    if (files.length > 0) await run('mkfifo', ['-m', '0600', ...files]);
+    if (files.length > 0) await runProgram('mkfifo', ['-m', '0600', ...files], { timeoutMs: mkfifoTimeoutMs });
     return {
       paths,
       stdin: open('stdin', constants.O_RDWR),

@@ -1,10 +1,9 @@
 /** Creates a file system on an empty device. */
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
+import { runProgram } from '../../lib/process/run-program.ts';
 
-const run = promisify(execFile);
-/** Formatting a large disk is slow. */
-const FORMAT_TIMEOUT_MS = 10 * 60_000;
+const formatLimits = { timeoutMs: { none: 'a large disk is slow, and a half-formatted one may no longer look empty' } };
+/** Longer than the two minutes for which iSCSI holds back a read while it reconnects. */
+const probeLimits = { timeoutMs: 5 * 60_000, mayHangInKernel: true };
 /** The exit code of `blkid` when it finds no signature on the device. */
 const NOTHING_FOUND = 2;
 
@@ -26,7 +25,7 @@ export interface FormatOptions {
 export function formatIfEmpty(device: string, type: string, { isForOneNode }: FormatOptions = {}): Promise<void> {
   const options = [...quiet(type), ...(isForOneNode && type === 'ext4' ? ['-O', 'mmp'] : [])];
   const formatted = last.then(async () => {
-    if (await isEmpty(device)) await run(`mkfs.${type}`, [...options, device], { timeout: FORMAT_TIMEOUT_MS });
+    if (await isEmpty(device)) await runProgram(`mkfs.${type}`, [...options, device], formatLimits);
   });
   last = formatted.catch(() => undefined);
   return formatted;
@@ -34,7 +33,7 @@ export function formatIfEmpty(device: string, type: string, { isForOneNode }: Fo
 
 async function isEmpty(device: string): Promise<boolean> {
   try {
-    await run('blkid', ['-p', '-s', 'TYPE', '-s', 'PTTYPE', '-o', 'export', device]);
+    await runProgram('blkid', ['-p', '-s', 'TYPE', '-s', 'PTTYPE', '-o', 'export', device], probeLimits);
     return false;
   } catch (error) {
     if ((error as { code?: unknown }).code === NOTHING_FOUND) return true;

@@ -2,11 +2,9 @@
  * Mounts made in a container propagate to the host only below a shared mount. systemd makes all mounts shared, but
  * other hosts may not.
  */
-import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
-import { promisify } from 'node:util';
+import { runProgram } from '../../lib/process/run-program.ts';
 
-const run = promisify(execFile);
 const COMMAND_TIMEOUT_MS = 10_000;
 
 /**
@@ -16,8 +14,8 @@ const COMMAND_TIMEOUT_MS = 10_000;
 export async function shareMounts(folder: string): Promise<void> {
   if (isShared(await readFile('/proc/self/mountinfo', 'utf8'), folder)) return;
   // The bind is recursive, because existing mounts below would otherwise be hidden.
-  await run('mount', ['--rbind', folder, folder], { timeout: COMMAND_TIMEOUT_MS });
-  await run('mount', ['--make-rshared', folder], { timeout: COMMAND_TIMEOUT_MS });
+  await runProgram('mount', ['--rbind', folder, folder], { timeoutMs: COMMAND_TIMEOUT_MS });
+  await runProgram('mount', ['--make-rshared', folder], { timeoutMs: COMMAND_TIMEOUT_MS });
 }
 
 /** Whether the mount that contains `folder` is shared, according to /proc/PID/mountinfo (proc(5), optional fields). */

@@ -1,14 +1,13 @@
 /** Runs the host's tools for file systems and loop devices. */
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
-import { dependentCommand } from '../../lib/process/dependent-process.ts';
 
-const execute = promisify(execFile);
+import { ProgramError } from '../../lib/process/program-error.ts';
+import { runProgram, tryProgram } from '../../lib/process/run-program.ts';
 
-interface CommandError extends Error {
-  readonly code?: unknown;
-  readonly stderr?: string;
-}
+/**
+ * These tools take as long as the disk and the volume's size require. Killing one could leave a file system frozen,
+ * half-resized or half-repaired, and would not end a wait in the kernel. Callers that need a limit pass a signal.
+ */
+const timeoutMs = { none: 'interrupting a file system tool is more dangerous than waiting for it' };
 
 /** The exit code of `setpriv` for a program that it cannot find. */
 const notFound = 127;
@@ -18,24 +17,18 @@ const notFound = 127;
  * is missing or exits without a code
  */
 export async function runForCode(program: string, args: readonly string[]): Promise<number> {
-  const [command, ...rest] = dependentCommand(program, args);
-  try {
-    await execute(command, rest);
-    return 0;
-  } catch (error) {
-    const { code } = error as CommandError;
-    if (code === notFound) throw new Error(`the program "${program}" was not found on this node`, { cause: error });
-    if (typeof code === 'number') return code;
-    throw error;
-  }
+  const result = await tryProgram(program, args, { timeoutMs, diesWithParent: true });
+  if (result.code !== null && result.code !== notFound) return result.code;
+  const cause = new ProgramError([program, ...args], result);
+  throw result.code === notFound ? new Error(`the program "${program}" was not found on this node`, { cause }) : cause;
 }
 
 /** Resolves to the program's standard output. @throws Error with its standard error */
 export async function run(program: string, args: readonly string[]): Promise<string> {
   try {
-    return (await execute(program, args)).stdout;
+    return await runProgram(program, args, { timeoutMs });
   } catch (error) {
-    const { code, stderr = '', message } = error as CommandError;
+    const { code, stderr = '', message } = error as ProgramError;
     if (code === 'ENOENT') throw new Error(`the program "${program}" was not found on this node`, { cause: error });
     const words = stderr.trim().replace(/\s*\n\s*/g, ' ');
     throw new Error(words === '' ? message : `${program}: ${words}`, { cause: error });
@@ -47,18 +40,9 @@ export async function run(program: string, args: readonly string[]): Promise<str
  * that it writes nothing later.
  */
 export async function runToEnd(program: string, args: readonly string[], signal?: AbortSignal): Promise<void> {
+  const result = await tryProgram(program, args, { timeoutMs, signal, diesWithParent: true });
+  if (result.code === 0) return;
   signal?.throwIfAborted();
-  const [command, ...rest] = dependentCommand(program, args);
-  const running = execute(command, rest);
-  const kill = () => running.child.kill('SIGKILL');
-  signal?.addEventListener('abort', kill);
-  try {
-    await running;
-  } catch (error) {
-    signal?.throwIfAborted();
-    const { stderr = '', message } = error as CommandError;
-    throw new Error(stderr.trim().replace(/\s*\n\s*/g, ' ') || message, { cause: error });
-  } finally {
-    signal?.removeEventListener('abort', kill);
-  }
+  const cause = new ProgramError([program, ...args], result);
+  throw new Error(result.stderr.trim().replace(/\s*\n\s*/g, ' ') || cause.message, { cause });
 }

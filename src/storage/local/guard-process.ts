@@ -3,8 +3,8 @@
  * child of the agent, so it survives the agent and its process tree. It communicates through a socket on file
  * descriptor 3, and reads EOF there both when the agent releases it and when the agent dies.
  */
-import { spawn } from 'node:child_process';
 import type { Duplex } from 'node:stream';
+import { startProgram } from '../../lib/process/start-program.ts';
 
 const maxOutputLength = 2_000;
 
@@ -23,8 +23,9 @@ export interface Guard {
 /** `name` becomes `$0`, by which a later agent recognizes the process. */
 export function startGuard(name: string, script: string, args: readonly string[]): Guard {
   const detaching = `(trap '' HUP INT TERM PIPE; exec >&3 2>&3\n${script}\n) &`;
-  const child = spawn('sh', ['-c', detaching, name, ...args], {
-    detached: true,
+  const { child } = startProgram('sh', ['-c', detaching, name, ...args], {
+    timeoutMs: { none: 'a killed guard could leave a file system frozen' },
+    hasOwnGroup: true,
     stdio: ['ignore', 'ignore', 'ignore', 'pipe'],
   });
   const socket = child.stdio[3] as Duplex | undefined;

@@ -1,8 +1,8 @@
 /** Starts a member as a detached process, in its network namespace if it has one, with its output going to its log. */
 
-import { spawn } from 'node:child_process';
 import { closeSync, openSync, statSync } from 'node:fs';
 import { makeDirectorySync, renameDurablySync } from '../../../lib/fs/durable-file.ts';
+import { startDaemon } from '../../../lib/process/start-program.ts';
 import {
   allocatorEnvironment,
   type RuntimeProfile,
@@ -66,22 +66,15 @@ export async function launch(
     const [program, ...args] = member.namespace
       ? ['nsenter', `--net=${namespacePath(member.namespace)}`, ...command]
       : command;
-    const child = spawn(program!, args, {
-      cwd: paths.dir,
-      detached: true,
-      stdio: ['ignore', log, log],
-      env: {
-        ...process.env,
-        ...(member.kind !== 'containerd' && runtimeEnvironment(profileOf(member.kind, member))),
-        ...environment,
-      },
+    const env = {
+      ...process.env,
+      ...(member.kind !== 'containerd' && runtimeEnvironment(profileOf(member.kind, member))),
+      ...environment,
+    };
+    const pid = await startDaemon(program!, args, { cwd: paths.dir, env, log }).catch((cause: Error) => {
+      throw new Error(`start ${member.name}: ${cause.message}`, { cause });
     });
-    await new Promise<void>((resolve, reject) => {
-      child.once('spawn', resolve);
-      child.once('error', (cause) => reject(new Error(`start ${member.name}: ${cause.message}`, { cause })));
-    });
-    child.unref();
-    const identity = inspectProcess(child.pid!);
+    const identity = inspectProcess(pid);
     if (!identity) throw new Error(`cannot start ${member.name}: its process exited at once`);
     writePidFile(paths.runDir, member.name, identity);
     return identity;

@@ -3,18 +3,16 @@
  * requests a view of the image's top snapshot, and containerd returns its mounts. The view is removed at once, because
  * the mount needs only the image's layers, which exist as long as the image.
  */
-import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { dirname, relative } from 'node:path';
-import { promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
 import { type Mount, Snapshots } from '../../../gen/containerd/services/snapshots/v1/snapshots_pb.ts';
 import { ImageService, RuntimeService } from '../../../gen/runtime/v1/api_pb.ts';
+import { runProgram } from '../../../lib/process/run-program.ts';
 import { containerdClient, grpcCode } from '../containerd-client.ts';
 
 const CALL_TIMEOUT_MS = 10_000;
 const DEFAULT_SNAPSHOTTER = 'overlayfs';
-const run = promisify(execFile);
 
 /**
  * Mounts the image read-only at `target`.
@@ -46,7 +44,7 @@ export function createImageMounts(socket: string): MountImage {
         for (const mount of mounts) {
           const { folder, ...near } = shortenLayers(mount);
           const env = { ...process.env, ...classicMount };
-          await run('mount', mountArguments(near, target), { timeout: CALL_TIMEOUT_MS, cwd: folder, env });
+          await runProgram('mount', mountArguments(near, target), { timeoutMs: CALL_TIMEOUT_MS, cwd: folder, env });
         }
       } finally {
         await snapshots.unary(Snapshots.method.remove, view, limit());

@@ -9,8 +9,8 @@
  *
  * It exits when no pods are left, or when the lease has expired and it has found nothing to stop for a minute.
  */
-import { spawn } from 'node:child_process';
 import type { Logger } from '../../../lib/logger.ts';
+import { startProgram } from '../../../lib/process/start-program.ts';
 
 const script = `
 cd "$1" || exit 0
@@ -53,8 +53,9 @@ done
 
 /** Starts the watchdog, which outlives this process. `onEnd` is called when it exits, for any reason. */
 export function startWatchdog(folder: string, logger: Logger, onEnd: () => void): void {
-  const child = spawn('/bin/sh', ['-c', script, 'trimast-volume-watchdog', folder], {
-    detached: true,
+  const { child } = startProgram('/bin/sh', ['-c', script, 'trimast-volume-watchdog', folder], {
+    timeoutMs: { none: 'it must run as long as pods hold the lease' },
+    hasOwnGroup: true,
     stdio: 'ignore',
   });
   child.on('error', (error) => {

@@ -3,8 +3,8 @@
  * discovery is needed. The record in open-iscsi's database, which may hold passwords, is deleted at logout and after a
  * failed login.
  */
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
+
+import { runProgram } from '../../../../lib/process/run-program.ts';
 import type { Texts } from '../../volume-secret.ts';
 import type { Login } from './sessions.ts';
 import { isOwnInterface, type Target } from './target.ts';
@@ -15,11 +15,10 @@ import { isOwnInterface, type Target } from './target.ts';
  */
 export type Command = (args: readonly string[]) => Promise<string>;
 
-const run = promisify(execFile);
 const COMMAND_TIMEOUT_MS = 60_000;
 
 export async function iscsiadm(args: readonly string[]): Promise<string> {
-  return (await run('iscsiadm', args, { timeout: COMMAND_TIMEOUT_MS, killSignal: 'SIGKILL' })).stdout;
+  return runProgram('iscsiadm', args, { timeoutMs: COMMAND_TIMEOUT_MS });
 }
 
 const settings: Texts = {
