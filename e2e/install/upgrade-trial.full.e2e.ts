@@ -13,6 +13,7 @@ import type { VolumeBackup, VolumeBackupPolicy } from '../../src/api/volume-back
 import { RetryingWriter } from '../chaos/support/retrying-writer.ts';
 import { helmImage, traefikImage } from '../support/addon-images.ts';
 import { Cluster, waitFor } from '../support/cluster.ts';
+import { startFragileSite } from '../support/fragile-site.ts';
 import { must } from '../support/machines/run.ts';
 import { hasRelease, Release } from '../support/released.ts';
 import { VolumeApp } from '../support/volume-app.ts';
@@ -22,12 +23,13 @@ const released = '21eb6bf';
 const timeoutMs = 900_000;
 const patienceMs = 240_000;
 const launcher = resolve(import.meta.dirname, '../../trimast');
-const ingressNamespace = 'trimast-ingress';
+const slowly = { timeout: patienceMs, interval: 1_000 };
 
 let old: Release;
 let cluster: Cluster;
 let app: VolumeApp;
 let writer: RetryingWriter;
+let site: Awaited<ReturnType<typeof startFragileSite>>;
 let containers: string[];
 let data: string;
 let usersBackups: string[];
@@ -40,11 +42,11 @@ const file = (name: string) => join(cluster.dir, name);
 const stateBackups = () => readdirSync(file('backups'));
 const pids = async () => (await cluster.members()).map(({ pid }) => pid);
 
-/** The containers of the application and of Traefik, with their restart counts. */
+/** The containers of all pods but those of Jobs, with their restart counts. */
 async function runningContainers(): Promise<string[]> {
   const { items } = await cluster.json<{ items: Pod[] }>('get pods -A');
   return items
-    .filter(({ metadata }) => metadata?.name === app.pod || metadata?.namespace === ingressNamespace)
+    .filter(({ metadata }) => !metadata?.ownerReferences?.some(({ kind }) => kind === 'Job'))
     .flatMap(({ metadata, status }) =>
       (status?.containerStatuses ?? [undefined]).map(
         (one) => `${metadata?.namespace} ${one?.containerID} ${one?.restartCount} ${Object.keys(one?.state ?? {})}`,
@@ -92,12 +94,12 @@ async function expectChartApplied(value: string): Promise<void> {
   await waitFor(`the chart with the value ${value}`, isApplied, patienceMs);
 }
 
-async function expectAddons(revision: number): Promise<void> {
+async function expectAddons(helm: number, ingress: number): Promise<void> {
   const addons = async () => {
     const { items } = await cluster.json<{ items: { status?: { revision?: number; phase?: string } }[] }>('get addons');
     return items.map(({ status }) => [status?.revision, status?.phase]);
   };
-  await expect.poll(addons, { timeout: patienceMs, interval: 1_000 }).toEqual(Array(2).fill([revision, 'Ready']));
+  await expect.poll(addons, slowly).toEqual([helm, ingress].map((revision) => [revision, 'Ready']));
 }
 
 async function expectDataAndUsers(): Promise<void> {
@@ -140,8 +142,11 @@ describe.skipIf(!hasRelease(released))(`a trial upgrade from ${released}`, { tim
     await runOld('user', 'revoke', 'revoked');
     await runOld('backup', 'create');
     usersBackups = stateBackups();
+    site = await startFragileSite(cluster);
+    // The release retries an upload after its body is gone.
+    await expect.poll(() => site.uploads('upload.test'), slowly).toContain('200 0');
     containers = await runningContainers();
-    expect(containers).toEqual([expect.stringMatching(/^default .* 0 running$/), expect.stringMatching(/ 0 running$/)]);
+    expect(containers).toEqual(Array(4).fill(expect.stringMatching(/ 0 running$/)));
     writer = new RetryingWriter(cluster.kubeconfig, 'default', 'trial', 10);
   }, timeoutMs);
 
@@ -170,7 +175,8 @@ describe.skipIf(!hasRelease(released))(`a trial upgrade from ${released}`, { tim
   test('after a leader change, the new version works and still holds back what the release would misread', async () => {
     await runNew('restart', (await cluster.leader()).name);
     await expectChartApplied('trial');
-    await expectAddons(1);
+    await expectAddons(1, 1);
+    expect.soft((await cluster.trimast('addon', 'update', 'ingress')).stderr).toContain('upgrade --finalize');
     expect.soft((await cluster.trimast('config', 'set', 'typedListItems=true')).stderr).toContain('upgrade --finalize');
     await cluster.kubectl(`annotate pvc ${app.claim} backup.trimast.io/consistency=live`);
     const live = await cluster.trimast('volume', 'backup', 'create', app.claim);
@@ -187,7 +193,7 @@ describe.skipIf(!hasRelease(released))(`a trial upgrade from ${released}`, { tim
     await runOld('upgrade');
     await expectRestorable(runOld);
     await expectChartApplied('rolled-back');
-    await expectAddons(1);
+    await expectAddons(1, 1);
     await backUp(runOld);
     await expectDataAndUsers();
     expect(await runningContainers()).toEqual(containers);
@@ -201,15 +207,25 @@ describe.skipIf(!hasRelease(released))(`a trial upgrade from ${released}`, { tim
     expect(await runningContainers()).toEqual(containers);
   });
 
-  test('finalizing turns on what was held back, which rolls the ingress to its new revision', async () => {
+  test('finalizing turns on what was held back, and ends the retries of the ingress without restarting a pod', async () => {
     await loadAddonImages(launcher);
     await runNew('upgrade', '--finalize');
     expect.soft(await cluster.trimast('config', 'set', 'typedListItems=true')).toMatchObject({ code: 0 });
-    await expectAddons(2);
+    await expectAddons(2, 1);
     await expectChartApplied('final');
     await expectDataAndUsers();
-    expect(await runningContainers()).toContain(containers[0]);
+    await expect.poll(() => site.uploads('upload.test'), slowly).toEqual(['200 20000', '502 Bad Gateway']);
+    expect(await runningContainers()).toEqual(containers);
     expect.soft(await runNew('status', '-o', 'json')).not.toContain('trimast upgrade --finalize');
+  });
+
+  test('status names the pending update of the ingress, and that command applies it', async () => {
+    expect(await runNew('status', '-o', 'json')).toContain('trimast addon update ingress');
+    expect(await runNew('addon', 'show', 'ingress')).toContain('traefik:v3.7.1 ');
+    expect(await runNew('addon', 'update', 'ingress')).toContain('ingress is updated.');
+    await expectAddons(2, 2);
+    await expect.poll(() => site.uploads('retry.test'), slowly).toEqual(['200 20000']);
+    expect(await runNew('status', '-o', 'json')).not.toContain('trimast addon update');
   });
 
   test('a rollback after finalizing is refused, and stops no member', async () => {

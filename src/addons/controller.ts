@@ -13,7 +13,7 @@ import { customResourceDefinitions } from '../controllers/shared/custom-resource
 import { applyObject, type Wanted } from './apply.ts';
 import { type ClusterObjects, resourceOf } from './cluster-objects.ts';
 import { failure, objectProblem, type Problem, podProblem, waiting } from './health.ts';
-import { heldRevision } from './held-revision.ts';
+import { selectRevision } from './held-revision.ts';
 import { helmGroup } from './helm/types.ts';
 import { fallbackMessage, planImage, previousImageOf } from './image-fallback.ts';
 import { describe, extendInventory, groupOf, identityOf, ownerOf, referenceTo, stageOf, stages } from './plan.ts';
@@ -52,7 +52,7 @@ export class AddonController implements Runnable {
   readonly #hold: RevisionHold | undefined;
   readonly #pods: Informer<Pod>;
   readonly #watched = new WeakSet<object>();
-  /** The rendered manifests of each add-on, valid for one UID, generation and state of the hold. */
+  /** The rendered manifests of each add-on, valid for one UID, generation, revision and state of the hold. */
   readonly #rendered = new Map<string, { readonly version: string; readonly rendered: Rendered }>();
 
   constructor(
@@ -187,10 +187,10 @@ export class AddonController implements Runnable {
   async #render(addon: Addon): Promise<Rendered> {
     const { name = '', uid, generation } = addon.metadata!;
     const isHeld = this.#hold?.isOn() ?? false;
-    const version = `${uid}/${generation}/${isHeld}`;
+    const builtIns = this.#builtIns.filter((one) => one.name === name).map((one) => selectRevision(one, addon, isHeld));
+    const version = `${uid}/${generation}/${builtIns[0]?.revision}/${isHeld}`;
     const cached = this.#rendered.get(name);
     if (cached?.version === version) return cached.rendered;
-    const builtIns = isHeld ? this.#builtIns.map((one) => heldRevision(one, addon)) : this.#builtIns;
     const rendered = await render(this.#cluster.client, builtIns, addon);
     this.#rendered.set(name, { version, rendered });
     return rendered;

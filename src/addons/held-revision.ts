@@ -1,5 +1,5 @@
-/** Selects the revision of a built-in add-on during a trial upgrade. Pure. */
-import type { Addon, BuiltInAddon } from './types.ts';
+/** Selects the revision of a built-in add-on during a trial upgrade, and until the operator updates it. Pure. */
+import { type Addon, type BuiltInAddon, updateAnnotation } from './types.ts';
 
 /**
  * Returns the previous release's revision with its image, because that release refuses to manage an Addon with a higher
@@ -11,4 +11,18 @@ export function heldRevision(builtIn: BuiltInAddon, { status }: Addon): BuiltInA
   const earlier = earlierImages?.[previous.revision];
   const image = options.image && earlier ? { image: { ...options.image, default: earlier } } : {};
   return { ...builtIn, ...previous, options: { ...options, ...image } };
+}
+
+/** Whether the Addon runs an earlier revision, and the current one would replace its pods. */
+export function hasPendingUpdate({ manualUpdate, previous }: BuiltInAddon, { spec, status }: Addon): boolean {
+  if (!manualUpdate || !previous || status?.revision === undefined) return false;
+  return status.revision <= previous.revision && !spec.manifests;
+}
+
+/** Returns the revision to apply. */
+export function selectRevision(builtIn: BuiltInAddon, addon: Addon, isOnTrial: boolean): BuiltInAddon {
+  if (isOnTrial) return heldRevision(builtIn, addon);
+  const isRequested = Number(addon.metadata?.annotations?.[updateAnnotation]) >= builtIn.revision;
+  if (isRequested || !hasPendingUpdate(builtIn, addon)) return builtIn;
+  return { ...heldRevision(builtIn, addon), render: builtIn.manualUpdate!.render };
 }

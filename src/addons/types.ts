@@ -9,6 +9,8 @@ export const addonResource = { group: addonGroup, version: 'v1', resource: 'addo
 export const ownerLabel = `${addonGroup}/name`;
 /** An object on which this is "true" is never pruned. */
 export const keepAnnotation = `${addonGroup}/keep`;
+/** On an Addon: the revision to which the operator has asked to update it, although that replaces its pods. */
+export const updateAnnotation = `${addonGroup}/update-to`;
 export const pruneFinalizer = `${addonGroup}/prune`;
 /** The namespace of the Secrets with users' manifests, and of Helm's Jobs. */
 export const systemNamespace = 'kube-system';
@@ -59,6 +61,16 @@ export interface BuiltInAddon {
    * templates as that release, so that neither the trial nor a rollback restarts a pod.
    */
   readonly previous?: Pick<BuiltInAddon, 'revision' | 'render'>;
+  /**
+   * Set this if the step from `previous` replaces pods. An upgrade restarts no pod, so the add-on then keeps that
+   * revision until the operator runs `trimast addon update`.
+   */
+  readonly manualUpdate?: {
+    /** Completes the sentence "The update …". */
+    readonly effect: string;
+    /** Returns the pod templates of `previous`, with the corrections that need no restart. */
+    render(options: OptionValues): readonly Manifest[];
+  };
   /**
    * Returns the manifests, in any order. Must be pure. Every option is present, as an empty string if it has no value.
    */

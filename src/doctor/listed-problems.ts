@@ -16,6 +16,7 @@ const checkByKind: Partial<Record<ProblemKind, Finding['check']>> = {
   'network-rules-stale': 'nodes',
   'host-problem': 'nodes',
   'addon-failed': 'addons',
+  'addon-update-pending': 'addons',
   'chart-failed': 'addons',
   'state-backup-failed': 'backups',
   'state-backup-overdue': 'backups',

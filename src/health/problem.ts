@@ -21,6 +21,7 @@ export const problemKinds = {
   'network-rules-stale': 'critical',
   'host-problem': 'warning',
   'addon-failed': 'critical',
+  'addon-update-pending': 'warning',
   'chart-failed': 'warning',
   'state-backup-failed': 'critical',
   'state-backup-overdue': 'critical',

@@ -26,6 +26,9 @@ const idleBackendTimeout = '2s';
  */
 export const dynamicConfiguration = { http: { middlewares: { retry: { retry: { attempts: 10 } } } } };
 
+/** The pods of revision 1 have `retry@file` on their entry points. Traefik reloads this file without a restart. */
+export const withoutRetries = { http: { middlewares: { retry: { retry: { attempts: 1 } } } } };
+
 /** Returns Traefik's flags. A flag in `extra` replaces the add-on's flag of the same name. */
 export function traefikArguments(
   service: { readonly namespace: string; readonly name: string },

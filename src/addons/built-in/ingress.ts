@@ -11,6 +11,7 @@ import {
   ports,
   terminationGraceSeconds,
   traefikArguments,
+  withoutRetries,
 } from './ingress-settings.ts';
 
 const namespace = 'trimast-ingress';
@@ -53,15 +54,19 @@ export const ingress: BuiltInAddon = {
   },
   render: (options) => manifests(options, traefikArguments),
   previous: { revision: 1, render: (options) => manifests(options, firstTraefikArguments) },
+  manualUpdate: {
+    effect: 'closes authentication bypasses in Traefik, allows 4 s to connect to a pod, and lets routes use retry@file',
+    render: (options) => manifests(options, firstTraefikArguments, withoutRetries),
+  },
 };
 
-function manifests(options: OptionValues, flags: typeof traefikArguments): Manifest[] {
+function manifests(options: OptionValues, flags: typeof traefikArguments, dynamic = dynamicConfiguration): Manifest[] {
   return [
     ...definitionsIn(readFileSync(new URL('../../api/generated/gateway-api-crds.json', import.meta.url), 'utf8')),
     ...definitionsIn(readFileSync(new URL('../../api/generated/traefik-crds.json', import.meta.url), 'utf8')),
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } },
     ...access,
-    { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { 'trimast.yaml': JSON.stringify(dynamicConfiguration) } },
+    { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { 'trimast.yaml': JSON.stringify(dynamic) } },
     service,
     daemonSet(options, flags),
     ingressClass(options),

@@ -1,15 +1,24 @@
-/** `trimast addon list|show|enable|disable|images`. */
+/** `trimast addon list|show|enable|update|disable|images`. */
 import { readFileSync } from 'node:fs';
 import { builtInAddons } from '../../addons/built-in/index.ts';
+import { hasPendingUpdate, heldRevision } from '../../addons/held-revision.ts';
 import { helmAddonName, helmGroup, helmResources } from '../../addons/helm/types.ts';
 import { resolveOptions } from '../../addons/options.ts';
 import { describe, extendInventory, groupOf, imagesOf, referenceTo } from '../../addons/plan.ts';
 import { render } from '../../addons/render.ts';
 import { findAddon, listAddons, saveAddon } from '../../addons/store.ts';
-import { type Addon, AddonError, addonResource, type BuiltInAddon, type Manifest } from '../../addons/types.ts';
+import {
+  type Addon,
+  AddonError,
+  addonResource,
+  type BuiltInAddon,
+  type Manifest,
+  updateAnnotation,
+} from '../../addons/types.ts';
 import type { HttpClient } from '../../client/http-client.ts';
 import { gone } from '../../controllers/runtime/gone.ts';
 import { parseDurationMs } from '../../lib/duration.ts';
+import { readTrial } from '../../server/cluster-version/read-trial.ts';
 import { keptManifests } from '../addons/skipped-files.ts';
 import { waitForAddon } from '../addons/wait.ts';
 import { type ApiOptions, withSession } from '../api/api-session.ts';
@@ -65,7 +74,8 @@ export async function addonShow(name: string, options: ApiOptions): Promise<void
     throw new CliError(`there is no add-on "${name}"; run "trimast addon list" to see the available add-ons`);
   const { status, message } = rowOf(name, addon);
   printLine(`${name}: ${status}${message && `: ${message}`}`);
-  const values = Object.entries(builtIn?.options ?? {}).map(([key, option]) => {
+  const running = addon && builtIn && hasPendingUpdate(builtIn, addon) ? heldRevision(builtIn, addon) : builtIn;
+  const values = Object.entries(running?.options ?? {}).map(([key, option]) => {
     const value = addon?.spec.options?.[key] ?? option.default ?? '';
     return [key, value.includes('\n') ? `(${value.length} characters)` : value, option.description];
   });
@@ -140,6 +150,30 @@ async function provideHelm(client: HttpClient, manifests: readonly Manifest[]): 
   if ((await findAddon(client, helmAddonName)) || (await gone(client.list(helmResources.charts, { limit: 1 })))) return;
   await saveAddon(client, helmAddonName, {});
   printLine(`${helmAddonName} is enabled too, because the manifests contain a HelmChart.`);
+}
+
+/** Applies the revision that an upgrade has left pending, because it replaces the add-on's pods. */
+export async function addonUpdate(name: string, options: WaitOptions): Promise<void> {
+  const timeoutMs = timeoutOf(options);
+  const builtIn = findBuiltIn(name);
+  if (!builtIn) throw usageError(`there is no built-in add-on "${name}" (available: ${builtInNames})`);
+  await withClient(options, async (client) => {
+    const addon = await findAddon(client, name);
+    if (!addon || addon.metadata?.deletionTimestamp) throw new CliError(`${name} is not enabled`);
+    if (!hasPendingUpdate(builtIn, addon)) return printLine(`${name} has no pending update.`);
+    if (await readTrial(client))
+      throw new CliError(
+        `${name} was not updated, because the earlier version could not manage it after a rollback. Run "trimast upgrade --finalize" first`,
+      );
+    const annotations = { [updateAnnotation]: String(builtIn.revision) };
+    await client.patch(addonResource, { name }, 'merge', { metadata: { uid: addon.metadata?.uid, annotations } });
+    if (addon.spec.options?.image)
+      process.stderr.write(
+        `warning: ${name} keeps the image that you set. For the pinned one, run "trimast addon enable ${name} --set image="\n`,
+      );
+    if (options.wait) await waitForAddon(client, addon, 'ready', timeoutMs, builtIn.revision);
+    printLine(`${name} is ${options.wait ? 'updated' : 'being updated; "trimast addon list" shows its state'}.`);
+  });
 }
 
 export async function addonDisable(name: string, options: WaitOptions): Promise<void> {

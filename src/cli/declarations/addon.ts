@@ -27,6 +27,9 @@ export function addAddonCommands(program: Command): void {
     )
     .option('--adopt', 'take ownership of objects that already exist')
     .action(async (name: string, _, command: Command) => (await load()).addonEnable(name, command.optsWithGlobals()));
+  waits(anywhereCommand(addon, 'update <name>', "replace a built-in add-on's pods after an upgrade")).action(
+    async (name: string, _, command: Command) => (await load()).addonUpdate(name, command.optsWithGlobals()),
+  );
   waits(anywhereCommand(addon, 'disable <name>', "delete an add-on's objects, except those that hold data")).action(
     async (name: string, _, command: Command) => (await load()).addonDisable(name, command.optsWithGlobals()),
   );

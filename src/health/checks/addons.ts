@@ -1,10 +1,15 @@
-/** Finds add-ons and Helm charts that their controllers have marked as failed. */
+/** Finds add-ons and Helm charts that their controllers have marked as failed, and add-ons that await an update. */
+import { builtInAddons } from '../../addons/built-in/index.ts';
+import { hasPendingUpdate } from '../../addons/held-revision.ts';
 import { type HelmChart, helmResources } from '../../addons/helm/types.ts';
 import { type Addon, addonResource } from '../../addons/types.ts';
 import type { Check, Selection } from '../check.ts';
 import { type Problem, problemOf } from '../problem.ts';
 
-const failedAddons: Selection<Problem> = { resource: addonResource, select: (addon) => addonProblem(addon as Addon) };
+const addonProblems: Selection<Problem[]> = {
+  resource: addonResource,
+  select: (addon) => [addonProblem(addon as Addon), updateProblem(addon as Addon)].filter((one) => one !== undefined),
+};
 const failedCharts: Selection<Problem> = {
   resource: helmResources.charts,
   select: (chart) => chartProblem(chart as HelmChart),
@@ -13,7 +18,7 @@ const failedCharts: Selection<Problem> = {
 export const addonCheck: Check = {
   name: 'add-ons',
   readers: [{ type: 'list', resource: addonResource }],
-  run: async (sources) => [...(await sources.objects(failedAddons))],
+  run: async (sources) => (await sources.objects(addonProblems)).flat(),
 };
 
 export const chartCheck: Check = {
@@ -27,6 +32,15 @@ export function addonProblem({ metadata, status }: Addon): Problem | undefined {
   const name = metadata!.name!;
   const remedy = `Correct the cause that "trimast addon show ${name}" reports, or disable the add-on`;
   return problemOf('addon-failed', { kind: 'Addon', name }, `add-on ${name} has failed`, remedy, status.message);
+}
+
+function updateProblem(addon: Addon): Problem | undefined {
+  const name = addon.metadata!.name!;
+  const builtIn = builtInAddons.find((one) => one.name === name);
+  if (!builtIn || addon.metadata!.deletionTimestamp || !hasPendingUpdate(builtIn, addon)) return undefined;
+  const message = `add-on ${name} runs the pods of an earlier version. The update ${builtIn.manualUpdate!.effect}`;
+  const remedy = `Once the upgrade is final, run "trimast addon update ${name}", which replaces its pods`;
+  return problemOf('addon-update-pending', { kind: 'Addon', name }, message, remedy);
 }
 
 export function chartProblem({ metadata, status }: HelmChart): Problem | undefined {

@@ -137,6 +137,15 @@ test.each<[string, World, string[]]>([
     ['addon-failed ingress', 'chart-failed a'],
   ],
   [
+    'add-ons that await an update',
+    {
+      objects: {
+        addons: ['ingress', 'helm'].map((name) => ({ metadata: { name }, spec: {}, status: { revision: 1 } })),
+      },
+    },
+    ['addon-update-pending ingress'],
+  ],
+  [
     'volume backups',
     { objects: { ...brokenVolumes, volumebackuppolicies: [{ ...policy, status: { problem: 'wrong password' } }] } },
     ['volume-repository-failed default', 'volume-backup-failed a', 'volume-backup-stale b', 'volume-backup-held d'],
