@@ -4,7 +4,7 @@
  * applied).
  */
 import type { IncomingMessage } from 'node:http';
-import { Agent, request } from 'node:https';
+import { type Agent, request } from 'node:https';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { ApiError, type Status } from '../api/status.ts';
 import { programVersion } from '../lib/process/program.ts';
@@ -12,6 +12,7 @@ import { explained } from '../lib/tls/explain-connection.ts';
 import { withCredentials } from './credentials/authenticate.ts';
 import type { Credentials } from './credentials/source.ts';
 import type { ClusterAccess } from './kubeconfig.ts';
+import { agentFor } from './proxy-agent.ts';
 
 const defaultTimeoutMs = 60_000;
 const httpsPort = 443;
@@ -69,8 +70,8 @@ export class HttpsTransport {
       rejectUnauthorized: access.insecureSkipVerify !== true,
       ...(access.serverName && { servername: access.serverName }),
     };
-    this.#agent = new Agent({ ...options, maxSockets });
-    this.#streamAgent = new Agent({ ...options, maxSockets: maxStreams });
+    this.#agent = agentFor(access, { ...options, maxSockets });
+    this.#streamAgent = agentFor(access, { ...options, maxSockets: maxStreams });
   }
 
   /** Sends a request and returns the whole body of a successful response. */
@@ -135,13 +136,13 @@ export class HttpsTransport {
 
   /**
    * If a certificate caused the error, returns an error that says which one and why. Skips the diagnosis without a
-   * configured CA, or with `serverName`.
+   * configured CA, or with `serverName` or a proxy.
    */
   #explained(error: Error, { cert, key }: Credentials): Promise<Error> {
-    const { server, ca, serverName } = this.access;
+    const { server, ca, serverName, proxyUrl } = this.access;
     const { hostname, port } = new URL(server);
     const host = hostname.replace(/^\[(.*)\]$/, '$1');
-    if (ca === undefined || serverName) return Promise.resolve(error);
+    if (ca === undefined || serverName || proxyUrl) return Promise.resolve(error);
     return explained(error, { host, port: Number(port || httpsPort), ca, cert, key });
   }
 

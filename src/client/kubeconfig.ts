@@ -1,6 +1,6 @@
 /**
- * Reads and merges kubeconfigs by the rules of client-go. Impersonation and `proxy-url` are not supported, and are
- * errors. So are `auth-provider`, `username` and `password`, unless the user also has supported credentials.
+ * Reads and merges kubeconfigs by the rules of client-go. Impersonation is not supported, and is an error.
+ * So are `auth-provider`, `username` and `password`, unless the user also has supported credentials.
  */
 
 import { existsSync, readFileSync } from 'node:fs';
@@ -24,6 +24,8 @@ export interface ClusterAccess {
   /** Name to expect in the server's certificate instead of the host. */
   readonly serverName?: string | undefined;
   readonly insecureSkipVerify?: boolean | undefined;
+  /** An HTTP or SOCKS5 proxy. Every connection to the cluster must go through it, or be refused. */
+  readonly proxyUrl?: string | undefined;
   /** The context's namespace, or `default` if it sets none. */
   readonly namespace: string;
 }
@@ -101,13 +103,14 @@ function accessOf(files: readonly Section[], contextName: string | undefined): C
   const cluster = findSection(files, 'cluster', clusterName);
   const server = textOf(cluster, 'server');
   if (!server) throw new Error(`kubeconfig: cluster "${clusterName}" has no server`);
-  checkProxy(cluster, clusterName);
+  const proxyUrl = proxyUrlOf(cluster, clusterName);
   const caFile = pathOf(cluster, 'certificate-authority');
   const connection = {
     server: server.replace(/\/+$/, ''),
     ca: dataOf(cluster, 'certificate-authority') ?? (caFile && readFileSync(caFile, 'utf8')),
     serverName: textOf(cluster, 'tls-server-name'),
     insecureSkipVerify: cluster.fields['insecure-skip-tls-verify'] === true,
+    ...(proxyUrl && { proxyUrl }),
     namespace: textOf(context, 'namespace') ?? 'default',
   };
   const userName = textOf(context, 'user');
@@ -120,18 +123,22 @@ const warned = new Set<string>();
 
 /**
  * Without the proxy, the same address might be another cluster, which would get the credentials and the writes. Even a
- * verified certificate does not rule that out, because a restored copy has the same CA. So the user must opt in.
+ * verified certificate does not rule that out, because a restored copy has the same CA. So only the user
+ * can decide to bypass it.
  */
-function checkProxy(cluster: Section, name: string): void {
-  if (!textOf(cluster, 'proxy-url')) return;
+function proxyUrlOf(cluster: Section, name: string): string | undefined {
+  const url = textOf(cluster, 'proxy-url');
+  if (!url) return undefined;
   const field = `kubeconfig: cluster "${name}": the field "proxy-url"`;
-  if (process.env.TRIMAST_IGNORE_PROXY_URL !== '1')
-    throw new Error(
-      `${field} is not supported: use a server that can be reached directly, or set TRIMAST_IGNORE_PROXY_URL=1 if this one can`,
-    );
+  if (process.env.TRIMAST_IGNORE_PROXY_URL !== '1') {
+    if (/^(https?|socks5):\/\/./i.test(url) && URL.canParse(url)) return url;
+    // The message omits the value, which may hold a password.
+    throw new Error(`${field} must be an http, https or socks5 URL`);
+  }
   const warning = `${field} is ignored, so the server must be reachable directly`;
   if (!warned.has(warning)) process.emitWarning(warning);
   warned.add(warning);
+  return undefined;
 }
 
 function credentialsOf(user: Section, cluster: object): Credentials & Pick<ClusterAccess, 'credentials'> {
@@ -158,12 +165,14 @@ function credentialsOf(user: Section, cluster: object): Credentials & Pick<Clust
 }
 
 /** Builds the `spec.cluster` of an ExecCredential. */
-function pluginCluster({ fields }: Section, { server, ca, serverName, insecureSkipVerify }: ClusterAccess): object {
+function pluginCluster({ fields }: Section, access: ClusterAccess): object {
+  const { server, ca, serverName, insecureSkipVerify, proxyUrl } = access;
   const extensions = (fields.extensions ?? []) as readonly Fields[];
   return {
     server,
     'tls-server-name': serverName,
     'insecure-skip-tls-verify': insecureSkipVerify || undefined,
+    'proxy-url': proxyUrl,
     'certificate-authority-data': ca && Buffer.from(ca).toString('base64'),
     config: extensions.find(({ name }) => name === 'client.authentication.k8s.io/exec')?.extension ?? null,
   };

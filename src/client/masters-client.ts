@@ -188,7 +188,8 @@ export class MastersClient implements ApiClient {
    * is cheaper, and falls back to individual creates where that is not possible.
    */
   async createMany(resource: GroupVersionResource, objects: readonly TypedObject[]): Promise<Creation[]> {
-    let stream = objects[0] && createStreamOf(resource, objects[0]);
+    // The bulk stream connects directly, so it would bypass a proxy.
+    let stream = objects[0] && !this.#access.proxyUrl ? createStreamOf(resource, objects[0]) : undefined;
     const created: Creation[] = [];
     while (created.length < objects.length) {
       const rest = objects.slice(created.length);

@@ -95,7 +95,8 @@ export class Survey {
    */
   async #askNode(api: ClusterAccess, { name, host, port }: Neighbour, hasLeader: boolean): Promise<void> {
     const member = { role: 'node', name } as const;
-    const direct = { ca: api.ca, cert: api.cert, key: api.key, server: `https://${at(host, port)}`, namespace: '' };
+    const { ca, cert, key, proxyUrl } = api;
+    const direct = { ca, cert, key, proxyUrl, server: `https://${at(host, port)}`, namespace: '' };
     const ask = (access: ClusterAccess, path: string) =>
       this.#add(member, () => getJson(access, path, reportTimeoutMs));
     const routes = [() => ask(api, `/api/v1/nodes/${name}/proxy/doctor`)];

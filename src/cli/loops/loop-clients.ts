@@ -77,10 +77,10 @@ export class LoopClients {
 
   #open(account: string): HttpClient {
     const token = new ServiceAccountToken(this.#root, account);
-    const { server, ca, serverName, insecureSkipVerify, namespace } = this.#options.access;
+    const { server, ca, serverName, insecureSkipVerify, proxyUrl, namespace } = this.#options.access;
     // Omits the client certificate, which would take precedence over the token.
     const access: ClusterAccess = {
-      ...{ server, ca, serverName, insecureSkipVerify, namespace },
+      ...{ server, ca, serverName, insecureSkipVerify, proxyUrl, namespace },
       get token() {
         return token.value;
       },

@@ -63,8 +63,12 @@ export async function changeMembership(reached: ReachedCluster, change: Membersh
   });
 }
 
-/** @throws CliError for an identity without a certificate */
-export function credentialsOf({ ca, cert, key }: Identity): grpc.ChannelCredentials {
+/** @throws CliError for an identity without a certificate, or with a proxy */
+export function credentialsOf({ ca, cert, key, proxyUrl }: Identity): grpc.ChannelCredentials {
+  if (proxyUrl)
+    throw new CliError(
+      "this command calls the masters' gRPC ports, and cannot use the kubeconfig's proxy-url for that. Run it on a master, or set TRIMAST_IGNORE_PROXY_URL=1 if they can be reached directly",
+    );
   if (ca === undefined || cert === undefined || key === undefined)
     throw new CliError(
       "this command needs a kubeconfig with a CA, a client certificate and its key; a token is not enough. Use an administrator's kubeconfig",

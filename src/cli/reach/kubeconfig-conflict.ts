@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { ClusterAccess } from '../../client/kubeconfig.ts';
 
-type Access = Pick<ClusterAccess, 'server' | 'ca' | 'cert'>;
+type Access = Pick<ClusterAccess, 'server' | 'ca' | 'cert' | 'proxyUrl'>;
 
 /**
  * Completes the sentence "KUBECONFIG names …". Returns undefined if both reach the same cluster as an administrator. An
@@ -10,6 +10,7 @@ type Access = Pick<ClusterAccess, 'server' | 'ca' | 'cert'>;
  */
 export function kubeconfigConflict(named: Access, selected: Access): string | undefined {
   if (named.server !== selected.server || !shareCa(named, selected)) return `the cluster at ${named.server}`;
+  if (named.proxyUrl !== selected.proxyUrl) return `the cluster at ${named.server}, reached by another route`;
   return isAdministrator(named) ? undefined : 'a different user of the same cluster';
 }
 

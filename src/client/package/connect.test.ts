@@ -7,6 +7,7 @@ import { type HttpHarness, startHttpHarness } from '../../apiserver/testing/http
 import { rereadIntervalMs } from '../credentials/files.ts';
 import { HttpClient } from '../http-client.ts';
 import { loadKubeconfig } from '../kubeconfig.ts';
+import { startProxy } from '../testing/proxy.ts';
 import { connect } from './connect.ts';
 import { findAccess } from './find-access.ts';
 import { kinds } from './kinds.ts';
@@ -190,8 +191,8 @@ describe('kubeconfigs', () => {
     [{ token: 't', as: 'viewer' }, {}, '"as" is not supported'],
     [
       { token: 't' },
-      { server: 'https://cluster.invalid', 'proxy-url': 'http://proxy.invalid' },
-      '"proxy-url" is not supported',
+      { server: 'https://cluster.invalid', 'proxy-url': 'ftp://proxy.invalid' },
+      '"proxy-url" must be an http, https or socks5 URL',
     ],
     [{ 'client-certificate': 'admin.crt' }, {}, 'client-key is not'],
     [{ exec: { command: 'sh', apiVersion: 'client.authentication.k8s.io/v1alpha1' } }, {}, 'exec.apiVersion'],
@@ -207,6 +208,29 @@ describe('kubeconfigs', () => {
     const file = kubeconfigOf({ token: 't' }, { server, 'proxy-url': 'http://me:secret@proxy.invalid' });
     expect(loadKubeconfig(file).server).toBe(server);
     expect(warn.mock.calls).toEqual([[expect.stringMatching(/^(?!.*secret).*"proxy-url" is ignored/)]]);
+  });
+
+  it.each(['http', 'socks5'] as const)('every call goes through the %s proxy of proxy-url', async (scheme) => {
+    // Only the proxy leads to the server: the kubeconfig names a port that resets every connection.
+    const proxy = await startProxy(scheme, 'me:se cret', http.server.port);
+    const server = `https://127.0.0.1:${proxy.trapPort}`;
+    const through = (credentials: string) =>
+      connect({
+        kubeconfig: kubeconfigOf(adminUser, { server, 'proxy-url': `${scheme}://${credentials}@${proxy.host}` }),
+      });
+    const client = keep(await through('me:se%20cret'));
+    const informer = await client.informer(kinds.configMaps, { fieldSelector: `metadata.name=${scheme}` });
+    expect(await client.createMany(kinds.configMaps, [configMap(scheme)])).toMatchObject([{ status: 'fulfilled' }]);
+    await expect.poll(() => informer.list(), { timeout: 20_000 }).toHaveLength(1);
+    await expect(through('me:wrong')).rejects.toThrow(`the proxy ${proxy.host}`);
+    expect([...proxy.targets, proxy.trapped()]).toEqual([`127.0.0.1:${proxy.trapPort}`, 0]);
+  });
+
+  it("the server's certificate is verified behind a proxy", async () => {
+    const proxy = await startProxy('socks5', 'a:b', http.server.port);
+    const fields = { server: 'https://cluster.invalid', 'proxy-url': `socks5://a:b@${proxy.host}` };
+    await expect(connect({ kubeconfig: kubeconfigOf(adminUser, fields) })).rejects.toThrow('does not match');
+    expect([...proxy.targets]).toEqual(['cluster.invalid:443']);
   });
 
   it('unsupported legacy credentials are ignored when the user has a token', () => {
@@ -290,6 +314,17 @@ describe('calls', () => {
     await expect(client.informer(kind('apps'))).rejects.toMatchObject({ code: 404 });
     await expect(client.informer(kind('a.test'), { waitForKindMs: 50 })).rejects.toMatchObject({ code: 404 });
     await expect(client.informer(kind('a.test', 'aborted'), { signal: stop.signal })).rejects.toThrow('stop');
+  });
+
+  it('informer() waits without a limit if TRIMAST_CLI_COMPAT is 8b724f9', async () => {
+    vi.stubEnv('TRIMAST_CLI_COMPAT', '8b724f9');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const stop = new AbortController();
+    const client = await admin({ onProblem: () => stop.abort(new Error('still waiting')) });
+    let nowMs = performance.now();
+    vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 60_000));
+    const missing = { group: 'a.test', version: 'v1', resource: 'missing' };
+    await expect(client.informer(missing, { signal: stop.signal })).rejects.toThrow('still waiting');
   });
 
   it('server-side apply uses trimast-client as the default field manager', async () => {

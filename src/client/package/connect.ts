@@ -99,7 +99,7 @@ class ConnectedCluster extends MastersClient implements Cluster {
     const ended = AbortSignal.any([stopped.signal, this.#closed.signal, ...(signal ? [signal] : [])]);
     // The informer would retry every failure forever, so permanent errors are detected first and thrown to the caller.
     await waitForKind(kind, () => this.#probe(kind, { ...selection, signal: ended }), {
-      timeoutMs: waitForKindMs ?? defaultWaitForKindMs,
+      timeoutMs: waitForKindMs ?? defaultWaitForKindMs(),
       signal: ended,
       onWait: (message) => notify(this.#onProblem, message),
     }).catch((error: unknown) => {

@@ -2,9 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ApiError } from '../../api/status.ts';
 import type { GroupVersionResource } from '../../api/types.ts';
+import { isCompatibleWith } from '../../lib/compat-release.ts';
 
-/** The wait is limited, so that a misspelled or optional kind still ends in a rejection. */
-export const defaultWaitForKindMs = 30_000;
+/** The wait is limited, so that a misspelled or optional kind ends in a rejection. Release 8b724f9 has no limit. */
+export const defaultWaitForKindMs = () => (isCompatibleWith('8b724f9') ? Number.POSITIVE_INFINITY : 30_000);
 const firstPauseMs = 100;
 const maxPauseMs = 2_000;
 

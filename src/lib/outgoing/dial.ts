@@ -1,9 +1,10 @@
-/** Connects to a host and port, directly or through an HTTP proxy. */
+/** Connects to a host and port, directly or through an HTTP or SOCKS5 proxy. */
 import { type BlockList, isIP, type LookupFunction } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { request } from '../http/node-http.ts';
 import { abortableConnect } from '../net/abortable-connect.ts';
+import { socksTunnel } from './socks.ts';
 import { trustContext } from './trust.ts';
 
 export interface Destination {
@@ -60,6 +61,8 @@ export async function dial(
   }
   const isSecure = proxy.protocol === 'https:';
   const proxyHost = proxy.hostname.replace(/^\[|\]$/g, '');
+  if (proxy.protocol === 'socks5:')
+    return socksTunnel(await dial(proxyHost, Number(proxy.port || 1080), undefined, signal), host, port, proxy, signal);
   const tcp = await dial(proxyHost, Number(proxy.port || (isSecure ? 443 : 80)), undefined, signal);
   // Node.js rejects an IP address as the TLS server name.
   const servername = isIP(proxyHost) === 0 ? { servername: proxyHost } : {};

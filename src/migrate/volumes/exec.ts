@@ -6,6 +6,7 @@ import type { Status } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import type { ClusterAccess } from '../../client/kubeconfig.ts';
 import { objectPath } from '../../client/paths.ts';
+import { agentFor } from '../../client/proxy-agent.ts';
 import type { ObjectKey } from '../../client/types.ts';
 import { MigrationError } from '../model.ts';
 
@@ -78,6 +79,7 @@ async function connect(access: ClusterAccess, pod: ObjectKey, { command, stdin }
   const { cert, key, token } = (await access.credentials?.get()) ?? access;
 
   const settings = {
+    agent: agentFor(access),
     ca: access.ca,
     cert,
     key,

@@ -4,12 +4,13 @@
  * blob's upload restarts.
  */
 import type { IncomingMessage } from 'node:http';
-import { Agent, request } from 'node:https';
+import { type Agent, request } from 'node:https';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterAccess } from '../../../client/kubeconfig.ts';
+import { agentFor } from '../../../client/proxy-agent.ts';
 import { CliError } from '../../cli-error.ts';
 
 /**
@@ -49,7 +50,7 @@ export class RegistryClient {
     this.#access = access;
     const { ca, cert, key, serverName, insecureSkipVerify } = access;
     const trust = { ca, cert, key, rejectUnauthorized: insecureSkipVerify !== true };
-    this.#agent = new Agent({ keepAlive: true, ...trust, ...(serverName && { servername: serverName }) });
+    this.#agent = agentFor(access, { keepAlive: true, ...trust, ...(serverName && { servername: serverName }) });
   }
 
   close(): void {
