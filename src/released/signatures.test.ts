@@ -4,7 +4,7 @@ import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TLSSocket } from 'node:tls';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseYaml } from '../api/codec/yaml.ts';
 import { impersonate } from '../apiserver/http/impersonation.ts';
 import { planDeployment } from '../controllers/deployment/plan.ts';
@@ -12,6 +12,7 @@ import { readIndexes, writeIndexes } from '../controllers/job/indexes.ts';
 import { matchSuccessPolicy } from '../controllers/job/policies.ts';
 import { deploymentOf, replicaSetOf } from '../controllers/testing/objects.ts';
 import { parseLogfmt } from '../log-agent/events/logfmt.ts';
+import { eventFormat } from '../log-agent/events/parse-event.ts';
 import { HttpSender } from '../log-agent/outputs/http/http-sender.ts';
 import { authenticate } from '../node-agent/streaming/authenticate.ts';
 import { nativePartProblem } from '../server/native-part.ts';
@@ -32,6 +33,16 @@ test('the result of parseLogfmt has `fields` and `rest`, and each field under it
   const parsed = parseLogfmt('a=1 a=2 rest=3 two words')!;
   expect(parsed).toEqual({ fields: { a: ['1', '2'], rest: '3' }, rest: 'two words' });
   expect([parsed.a, parsed.two, parsed.absent]).toEqual(['2', true, undefined]);
+});
+
+test('the parsers of eventFormat serve both result shapes, and TRIMAST_CLI_COMPAT selects the plain fields', () => {
+  const parse = (format: 'json' | 'logfmt', text: string) => eventFormat({ format }).parse!(text)!;
+  expect(parse('json', '{"a":1}')).toEqual({ fields: { a: 1 }, rest: '' });
+  expect([parse('json', '{"a":1}').a, parse('logfmt', 'a=1 a=2').a]).toEqual([1, '2']);
+  vi.stubEnv('TRIMAST_CLI_COMPAT', '8b724f9');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(parse('json', '{"rest":1}')).toEqual({ rest: 1 });
+  expect(parseLogfmt('a=1 a=2 rest=3 two words')).toEqual({ a: '2', rest: '3', two: true, words: true });
 });
 
 test('nativePartProblem accepts a directory before the platform', () => {

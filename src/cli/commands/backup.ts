@@ -21,6 +21,7 @@ import type { BackupConfig } from '../../server/config.ts';
 import { loadMasterConfig } from '../../server/load-config.ts';
 import { withLocalCopy } from '../../server/settings/local-copy.ts';
 import { CliError } from '../cli-error.ts';
+import { requestedRelease } from '../compat/release.ts';
 import { MachinePaths } from '../install/machine-paths.ts';
 import { clusterExists } from '../local-cluster/cluster-file.ts';
 import { clusterPaths, type DirOption } from '../local-cluster/open-cluster.ts';
@@ -105,6 +106,7 @@ export async function backupCreate(
       exitCode: 2,
     });
   }
+  const release = requestedRelease();
   const progress = new Progress();
   const reached = reachCluster(options);
   const target = into ?? place(options, () => reached);
@@ -119,10 +121,9 @@ export async function backupCreate(
         `  ${trailer.rawBytes} bytes, ${trailer.storedBytes} stored (${compression}), SHA-256 ${trailer.sha256}\n` +
         `  in ${target.description}, after ${progress.seconds()} s`,
     );
-    if (!keys || !config)
-      return progress.line(
-        'It holds no volume data, and a restore needs the keys too: export them once with "trimast backup keys FILE".',
-      );
+    const advice =
+      'It holds no volume data, and a restore needs the keys too: export them once with "trimast backup keys FILE".';
+    if (!keys || !config) return release ? void process.stderr.write(`${advice}\n`) : progress.line(advice);
     const written = await keys.writeKeys(target, name, config);
     progress.line(`Keys ${written.name}\n  who has this file can take over the cluster: keep it as you keep passwords`);
     for (const file of written.elsewhere) progress.line(`  not in it, for it lies elsewhere: ${file}`);

@@ -4,6 +4,7 @@
  */
 import type { VolumeBackupHealth } from '../../backup/volumes/health.ts';
 import { boundedList, type Problem } from '../../health/problem.ts';
+import { isCompatibleWith } from '../../lib/compat-release.ts';
 import { PkiDirectory } from '../../pki/pki-directory.ts';
 import { dashboardAddress } from '../dashboard/address.ts';
 import { type Responses, sourcesOf } from '../health/observations.ts';
@@ -86,8 +87,11 @@ export interface Inspection extends Responses {
   readonly status: ClusterStatus;
 }
 
-export async function clusterStatus(cluster: Cluster, paths: ClusterPaths): Promise<ClusterStatus> {
-  return (await inspectLocal(cluster, paths)).status;
+export async function clusterStatus(
+  cluster: Cluster,
+  paths: ClusterPaths,
+): Promise<ClusterStatus & { readonly id: string; readonly dir: string }> {
+  return { id: cluster.id, dir: paths.dir, ...(await inspectLocal(cluster, paths)).status };
 }
 
 async function inspectLocal(cluster: Cluster, paths: ClusterPaths): Promise<Inspection> {
@@ -202,6 +206,7 @@ export function renderStatus(result: ClusterStatus, furtherProblems = ''): strin
 
 /** Describes the dashboard and the registry, which share the API's address. */
 function apiLines(ui: string): string {
+  if (isCompatibleWith('faf274d')) return '';
   const images = `${new URL(ui).host}/NAMESPACE/NAME ("trimast status -o json" has a password for "docker login")`;
   return `dashboard: ${ui} ("trimast ui" opens it signed in)\nimages: ${images}\n`;
 }

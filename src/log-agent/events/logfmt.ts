@@ -1,5 +1,6 @@
 /** Parses logfmt lines such as `level=info msg="it runs" took=3ms ready`. Pure. */
 import { withoutColors } from './colors.ts';
+import { inReleasedShape } from './released-shape.ts';
 
 interface Logfmt {
   fields: Record<string, string | string[] | boolean>;
@@ -70,17 +71,17 @@ function quoted(text: string, start: number): Value | undefined {
   }
 }
 
-/**
- * @deprecated Use {@link readLogfmt}. This result also has each field as a property that is not enumerable, with its
- * last value, or `true` for a word without one. Fields named `fields` or `rest` are only in `fields`.
- */
+/** @deprecated Use {@link readLogfmt}. This result also has the last value of each field, and `true` for each word. */
 export function parseLogfmt(line: string): (Logfmt & Record<string, string | boolean>) | undefined {
   const parsed = readLogfmt(line);
   if (!parsed) return undefined;
   const words = parsed.rest === '' ? [] : parsed.rest.split(' ').map((word) => [word, true] as const);
-  for (const [name, found] of new Map<string, Logfmt['fields'][string]>([...words, ...Object.entries(parsed.fields)])) {
-    const value = Array.isArray(found) ? found.at(-1) : found;
-    if (!Object.hasOwn(parsed, name)) Object.defineProperty(parsed, name, { value, writable: true });
-  }
-  return parsed as Logfmt & Record<string, string | boolean>;
+  const last = Object.entries(parsed.fields).map(([name, found]) => [
+    name,
+    Array.isArray(found) ? found.at(-1)! : found,
+  ]);
+  return inReleasedShape<Logfmt, Record<string, string | boolean>>(
+    parsed,
+    Object.fromEntries([...last, ...words.filter(([word]) => !Object.hasOwn(parsed.fields, word))]),
+  );
 }

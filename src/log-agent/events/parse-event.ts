@@ -6,7 +6,8 @@ import { RE2JS } from 're2js';
 import type { LogFormat, LogPipelineSpec } from '../../api/log-pipelines/types.ts';
 import type { Fields } from './field-paths.ts';
 import { parseJsonFields } from './json-fields.ts';
-import { readLogfmt } from './logfmt.ts';
+import { parseLogfmt, readLogfmt } from './logfmt.ts';
+import { inReleasedShape } from './released-shape.ts';
 import { type LineRule, stackTraces } from './stack-traces.ts';
 
 export interface Parsed {
@@ -30,7 +31,7 @@ export interface EventFormat {
  *
  * @throws Error for an invalid pattern
  */
-export function eventFormat(spec: LogPipelineSpec['parse'], named?: LogFormat): EventFormat {
+export function formatOf(spec: LogPipelineSpec['parse'], named?: LogFormat): EventFormat {
   const { format = 'text', pattern = '', firstLine } = spec ?? {};
   const chosen = named ?? format;
   const own =
@@ -91,4 +92,18 @@ function uncaptured(text: string, [matchStart, matchEnd]: Span, captured: readon
 function startingWith(firstLine: string): LineRule {
   const compiled = RE2JS.compile(firstLine);
   return (line) => (compiled.matcher(line).find() ? 0 : 1);
+}
+
+/** @deprecated Use {@link formatOf}. The results of this `parse` also have each field under its own name. */
+export function eventFormat(
+  spec: LogPipelineSpec['parse'],
+  named?: LogFormat,
+): Pick<EventFormat, 'lines'> & { readonly parse: ((text: string) => (Parsed & Fields) | undefined) | undefined } {
+  const { lines, parse } = formatOf(spec, named);
+  if (!parse || parse === readLogfmt) return { lines, parse: parse && parseLogfmt };
+  const parseReleased = (text: string) => {
+    const parsed = parse(text);
+    return parsed && inReleasedShape(parsed, parsed.fields);
+  };
+  return { lines, parse: parseReleased };
 }

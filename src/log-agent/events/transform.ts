@@ -4,7 +4,7 @@ import type { LogRecord, LogSource } from '../record.ts';
 import { type Content, compileRules } from './apply-rules.ts';
 import type { JoinedEvent } from './event-joiner.ts';
 import type { Fields } from './field-paths.ts';
-import { type EventFormat, eventFormat } from './parse-event.ts';
+import { type EventFormat, formatOf } from './parse-event.ts';
 
 /** For `id`, see {@link LogRecord}. Returns undefined if a rule discards the event. */
 export type Transform = (event: JoinedEvent, id: string) => LogRecord | undefined;
@@ -22,7 +22,7 @@ const noFields = {};
  * @throws Error for an invalid pattern
  */
 export function transformation(spec: LogPipelineSpec, named?: LogFormat): Transformation {
-  const { lines, parse } = eventFormat(spec.parse, named);
+  const { lines, parse } = formatOf(spec.parse, named);
   const contentOf = contentReader(spec, parse);
   const of =
     (source: LogSource): Transform =>

@@ -2,7 +2,7 @@
 import { type LogPipeline, logSystemNamespace } from '../../api/log-pipelines/types.ts';
 import { selectorMatches } from '../../api/meta/label-selector.ts';
 import { maxEventLength } from '../events/event-joiner.ts';
-import { eventFormat } from '../events/parse-event.ts';
+import { formatOf } from '../events/parse-event.ts';
 import { splitText } from '../events/split-text.ts';
 import { contentReader, type Transform } from '../events/transform.ts';
 import { asText, lineOf } from '../outputs/event/event-form.ts';
@@ -54,7 +54,7 @@ export function splitRecord(record: LogRecord): LogRecord[] {
  * @throws Error for an invalid pattern
  */
 export function spooledTransform({ metadata, spec }: LogPipeline): Transform {
-  const contentOf = contentReader(spec, eventFormat(spec.parse).parse);
+  const contentOf = contentReader(spec, formatOf(spec.parse).parse);
   const sources = new Map<string, LogSource>();
   /** Lets the events of a source share one object, so that outputs can cache its encoded form. */
   const shared = (source: LogSource): LogSource => {
