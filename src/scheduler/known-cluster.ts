@@ -22,6 +22,7 @@ import { KnownDevices } from './plugins/dynamic-resources/known-devices.ts';
 import { KnownVolumes } from './plugins/volume-binding/known-volumes.ts';
 import { isFinished, keepsSpec, PodReader, podKey, toNodeFacts } from './pod-info.ts';
 import { schedulerName } from './pod-shape.ts';
+import { completeClient, type ReleasedDecides } from './released-client.ts';
 
 export interface KnownClusterOptions {
   readonly informers: InformerSet;
@@ -55,7 +56,7 @@ export class KnownCluster {
   readonly #volumes: KnownVolumes;
   readonly #devices: KnownDevices;
   #budgetList: readonly Budget[] = [];
-  #leader: Decides | undefined;
+  #leader: ReleasedDecides | undefined;
 
   constructor({ informers, clock = systemClock, profiles = defaultProfiles }: KnownClusterOptions) {
     this.#volumes = new KnownVolumes(informers, clock);
@@ -64,10 +65,10 @@ export class KnownCluster {
     const client: Decides['client'] = {
       bind: (pod, nodeName) => this.#leading.client.bind(pod, nodeName),
       get: (resource, key) => this.#leading.client.get(resource, key),
-      create: (resource, object) => this.#leading.client.create(resource, object),
+      create: (resource, object) => completeClient(this.#leading).create(resource, object),
       patch: (resource, key, type, patch, subresource) =>
-        this.#leading.client.patch(resource, key, type, patch, subresource),
-      delete: (resource, key, options) => this.#leading.client.delete(resource, key, options),
+        completeClient(this.#leading).patch(resource, key, type, patch, subresource),
+      delete: (resource, key, options) => completeClient(this.#leading).delete(resource, key, options),
       update: (resource, object, subresource) => this.#leading.client.update(resource, object, subresource),
     };
     const rules = profiles({
@@ -114,14 +115,14 @@ export class KnownCluster {
    * Attaches the active scheduler. Resolves to true when the informers have synced, or false if they stopped first. It
    * does not wait for the device informers, which start on demand.
    */
-  async ledBy(leader: Decides, signal?: AbortSignal): Promise<boolean> {
+  async ledBy(leader: ReleasedDecides, signal?: AbortSignal): Promise<boolean> {
     this.#leader = leader;
     this.metrics.showQueues(() => this.core.queue.size, signal);
     const informers = [this.nodes, this.pods, this.#namespaces, this.#services, this.#budgets];
     return (await Promise.all([...informers, this.#volumes].map((one) => one.synced))).every(Boolean);
   }
 
-  get #leading(): Decides {
+  get #leading(): ReleasedDecides {
     assert(this.#leader, 'only the leading scheduler may write');
     return this.#leader;
   }

@@ -9,7 +9,7 @@ import { prefixEnd, type Store } from '../store/types.ts';
 
 export interface MasterMetricsOptions {
   readonly raft: Pick<RaftNode<unknown>, 'leadership'>;
-  readonly store: Pick<Store, 'range' | 'revision' | 'compactedRevision' | 'stateHash' | 'usage'>;
+  readonly store: Pick<Store, 'range' | 'revision' | 'compactedRevision' | 'stateHash'> & Partial<Pick<Store, 'usage'>>;
   readonly registry: KindRegistry;
   readonly version: string;
 }
@@ -45,6 +45,7 @@ export function addMasterMetrics(metrics: MetricsRegistry, options: MasterMetric
   ]);
   const size = { name: 'apiserver_storage_size_bytes', help: 'Size of the store in bytes.', type: 'gauge' as const };
   metrics.sampled({ ...size, labels: ['storage_cluster_id'] }, () => {
+    if (!store.usage) return [];
     const { allocatedBytes, bytes } = store.usage();
     return [[['trimast'], Math.max(allocatedBytes, bytes)]];
   });

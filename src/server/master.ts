@@ -22,6 +22,7 @@ import { followMembers } from './parts/members.ts';
 import { awaitClientsMoved } from './parts/own-endpoint.ts';
 import { type MasterContext, RunningParts } from './parts/part.ts';
 import { startServing } from './parts/serving.ts';
+import { completeStartOptions, type ReleasedStartOptions } from './released-options.ts';
 import { LiveSettings } from './settings/live-settings.ts';
 
 export interface Master {
@@ -59,8 +60,9 @@ export interface StartOptions extends ConsensusOptions {
 export async function startMaster(
   config: MasterConfig,
   logger: Logger,
-  options: StartOptions,
+  given: ReleasedStartOptions,
 ): Promise<Master | undefined> {
+  const options = completeStartOptions(given);
   const ending = new AbortController();
   const context: MasterContext = {
     config,

@@ -75,8 +75,8 @@ export interface MasterStatus {
 
 export async function masterStatus(
   name: string,
-  raft: Pick<RaftNode<unknown>, 'status' | 'members'>,
-  store: Store,
+  raft: Pick<RaftNode<unknown>, 'status'> & Partial<Pick<RaftNode<unknown>, 'members'>>,
+  store: Store | Pick<Store, 'stateHash'>,
   problems: ReadonlyMap<number, string>,
   /** Why this master is not ready. */
   problem?: string | undefined,
@@ -88,8 +88,9 @@ export async function masterStatus(
   const beganMs = Math.round(performance.timeOrigin);
   const log = { commitIndex, lastIndex, lastTerm };
   const position = { role, leaderId, term, appliedIndex, ...log, revision, stateHash: hash, beganMs };
-  const members = membersOf(raft, store);
-  const configuration = raft.members().map(({ learner: _, promote: __, ...peer }) => peer);
+  const raftMembers = raft.members?.() ?? [];
+  const members = 'range' in store ? membersOf(raftMembers, store) : [];
+  const configuration = raftMembers.map(({ learner: _, promote: __, ...peer }) => peer);
   return {
     name,
     memberId,
@@ -124,9 +125,9 @@ function allProblems(problems: ReadonlyMap<number, string>, strangers: readonly 
   return Object.fromEntries([...calls, ...problems]);
 }
 
-function membersOf(raft: Pick<RaftNode<unknown>, 'members'>, store: Store): MasterMember[] {
+function membersOf(raftMembers: readonly RaftPeer[], store: Store): MasterMember[] {
   const registry = new MemberRegistry(store);
-  return raft.members().flatMap(({ id, name, address }) => {
+  return raftMembers.flatMap(({ id, name, address }) => {
     const record = registry.get(id);
     if (!record) return [];
     const { apiAddress, grpcAddress, etcdAddress } = record;

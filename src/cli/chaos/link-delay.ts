@@ -21,7 +21,7 @@ export interface LinkDelayOptions {
   /** The percentage of frames that are not delayed, and so overtake the others. */
   readonly reorderPercent?: number;
   /** The relay is compiled into this directory if it is needed. */
-  readonly toolDir: string;
+  readonly toolDir: string | (() => Promise<string>);
 }
 
 export interface LinkDelay {
@@ -69,7 +69,8 @@ async function delayByRelay(options: LinkDelayOptions): Promise<LinkDelay> {
 async function startRelay(options: LinkDelayOptions): Promise<() => Promise<void>> {
   const { namespacePath, device, delayMs, jitterMs = 0, reorderPercent = 0, toolDir } = options;
   const numbers = [delayMs * 1_000, jitterMs * 1_000, reorderPercent].map((value) => String(Math.round(value)));
-  const args = [`--net=${namespacePath}`, await buildTool('relay', toolDir), tap, device, ...numbers];
+  const program = await buildTool('relay', typeof toolDir === 'string' ? toolDir : await toolDir());
+  const args = [`--net=${namespacePath}`, program, tap, device, ...numbers];
   // Detached, so that Ctrl-C does not stop it while frames are still redirected to it.
   const relay = spawn('nsenter', args, { detached: true });
   const closed = new Promise((resolve) => relay.once('close', resolve));

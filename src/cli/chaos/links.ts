@@ -1,9 +1,10 @@
 /** Network faults between the masters of a local cluster, applied inside each master's network namespace. */
+import { dirname } from 'node:path';
 import type { Link, LinkShape } from '../../chaos/types.ts';
 import { namespacePath } from '../host/namespaces.ts';
 import { run } from '../host/run.ts';
-import type { Member } from '../local-cluster/topology.ts';
-import { delayLink, type LinkDelay } from './link-delay.ts';
+import type { Cluster, Member } from '../local-cluster/topology.ts';
+import { delayLink, type LinkDelay, type LinkDelayOptions } from './link-delay.ts';
 import { type DroppedSource, renderLinkRules } from './link-rules.ts';
 
 const device = 'eth0';
@@ -21,9 +22,13 @@ interface State {
 
 export class Links {
   readonly #states: ReadonlyMap<string, State>;
-  readonly #toolDir: string;
+  readonly #toolDir: LinkDelayOptions['toolDir'];
 
-  constructor(masters: readonly Member[], toolDir: string) {
+  constructor(masters: readonly Member[], toolDir: string);
+  /** @deprecated Pass the masters and a directory. The relay is built next to the file that `relayProgram` returns. */
+  constructor(cluster: Cluster, masters: readonly Member[], relayProgram: () => Promise<string>);
+  constructor(...given: [readonly Member[], string] | [Cluster, readonly Member[], () => Promise<string>]) {
+    const [masters, toolDir] = given.length === 2 ? given : [given[1], async () => dirname(await given[2]())];
     this.#toolDir = toolDir;
     const healthy = { sources: [], appliedRules: renderLinkRules([], undefined), segments: defaultSegments };
     this.#states = new Map(masters.map((master) => [master.name, { master, ...healthy }]));

@@ -37,10 +37,17 @@ export interface BareMetalOptions {
   readonly isRouted?: boolean;
 }
 
+type AnnotatedBalancer = LoadBalancer & { readonly annotations: Readonly<Record<string, string>> };
+
+interface BareMetalBalancers extends LoadBalancers {
+  ensure(...given: Parameters<LoadBalancers['ensure']>): Promise<AnnotatedBalancer>;
+}
+
 /** `pools` and `isRouted` are read at every call, so they may change. */
-export function createBareMetalProvider(
-  options: BareMetalOptions,
-): CloudProvider & { readonly loadBalancerClass: string; readonly loadBalancers: LoadBalancers } {
+export function createBareMetalProvider(options: BareMetalOptions): Omit<CloudProvider, 'loadBalancers'> & {
+  readonly loadBalancerClass: string;
+  readonly loadBalancers: BareMetalBalancers;
+} {
   const { silent, cutOff = () => new Set<string>() } = options;
   /** Assigned addresses by Service key, including those that the cached Services do not show yet. */
   const given = new Map<string, readonly string[]>();
@@ -65,7 +72,7 @@ export function createBareMetalProvider(
   };
 }
 
-function loadBalancer(addresses: readonly string[], holder: string | undefined): LoadBalancer {
+function loadBalancer(addresses: readonly string[], holder: string | undefined): AnnotatedBalancer {
   return {
     ingress: addresses.map((ip) => ({ ip, ipMode: 'VIP' })),
     annotations: holder === undefined ? {} : { [holderAnnotation]: holder },

@@ -2,17 +2,19 @@
  * Sets of completion indexes, written as in a Job's status: `1,3-5,7`. They are kept as ranges, so `0-2147483646` costs
  * as little as `0`. Pure.
  */
+import { SetMethods } from './set-methods.ts';
 
 /** A range of indexes that includes both ends. */
 type Range = readonly [first: number, last: number];
 
-export class IndexSet {
+export class IndexSet extends SetMethods {
   /** The ranges in ascending order. No two overlap or touch. */
   readonly ranges: readonly Range[];
   readonly size: number;
 
   /** The ranges may be empty, overlap and come in any order. */
   constructor(ranges: readonly Range[] = []) {
+    super();
     const merged: [number, number][] = [];
     for (const [first, last] of ranges.filter(([a, b]) => a <= b).sort(([a], [b]) => a - b)) {
       const previous = merged.at(-1);
@@ -37,7 +39,11 @@ export class IndexSet {
     return new IndexSet([...this.ranges, ...indexes.map((index): Range => [index, index])]);
   }
 
-  union(other: IndexSet): IndexSet {
+  /** @deprecated Pass an IndexSet. */
+  union<Other>(other: ReadonlySetLike<Other> & { readonly ranges?: never }): Set<number | Other>;
+  union(other: IndexSet): IndexSet;
+  union(other: IndexSet | ReadonlySetLike<unknown>): IndexSet | Set<unknown> {
+    if (!(other instanceof IndexSet)) return new Set(this).union(other);
     return new IndexSet([...this.ranges, ...other.ranges]);
   }
 
@@ -59,28 +65,6 @@ export class IndexSet {
   /** Yields the indexes in ascending order. There may be billions, so the caller must stop early. */
   *ascending(): Generator<number> {
     for (const [first, last] of this.ranges) for (let index = first; index <= last; index++) yield index;
-  }
-
-  // Released callers use the following members of `Set`. The controller uses none of them.
-
-  /** @deprecated Use {@link ascending}. */
-  [Symbol.iterator](): Generator<number> {
-    return this.ascending();
-  }
-
-  /** @deprecated Use {@link ascending}. */
-  values(): Generator<number> {
-    return this.ascending();
-  }
-
-  /** @deprecated Use {@link ascending}. */
-  keys(): Generator<number> {
-    return this.ascending();
-  }
-
-  /** @deprecated Use {@link ascending}. */
-  forEach(visit: (index: number, key: number, set: this) => void): void {
-    for (const index of this.ascending()) visit(index, index, this);
   }
 
   /** @deprecated Use {@link with}, which leaves this set unchanged. */

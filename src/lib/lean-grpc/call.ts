@@ -7,6 +7,12 @@ import { errorCode, messagePrefixBytes } from './frames.ts';
 import type { Header } from './hpack.ts';
 import { type LeanLimits, streamHighWaterBytes } from './limits.ts';
 import type { Message } from './pieces.ts';
+import {
+  completeCallTransport,
+  completeHead,
+  type ReleasedCallTransport,
+  type ReleasedHead,
+} from './released-transport.ts';
 import { keepPart, ServerStream } from './server-stream.ts';
 import { GrpcError, type GrpcStatus, grpcStatus, percentEncode } from './status.ts';
 
@@ -61,7 +67,7 @@ export interface CallTransport {
 
 export class Call extends ServerStream {
   readonly isGrpc = true;
-  readonly head: RequestHead;
+  readonly head: RequestHead & ReleasedHead;
   readonly #transport: CallTransport;
   readonly #method: Method;
 
@@ -87,10 +93,15 @@ export class Call extends ServerStream {
   #abort: AbortController | undefined;
   #onClosed: (() => void) | undefined;
 
-  constructor(transport: CallTransport, id: number, head: RequestHead, method: Method) {
+  constructor(
+    transport: CallTransport | ReleasedCallTransport,
+    id: number,
+    head: RequestHead | ReleasedHead,
+    method: Method,
+  ) {
     super(id);
-    this.#transport = transport;
-    this.head = head;
+    this.#transport = completeCallTransport(transport);
+    this.head = completeHead(head);
     this.#method = method;
     if (head.timeoutMs !== undefined) this.#startTimer(head.timeoutMs);
   }
@@ -187,7 +198,8 @@ export class Call extends ServerStream {
   // --- Called by the connection ---
 
   open(): void {
-    if (this.#method.kind === 'stream') this.#run(() => (this.#method.handle as StreamHandler)(this));
+    if (this.head.wrong) this.fail(this.head.wrong.status, this.head.wrong.message);
+    else if (this.#method.kind === 'stream') this.#run(() => (this.#method.handle as StreamHandler)(this));
   }
 
   receive(bytes: Buffer, windowBytes: number): void {

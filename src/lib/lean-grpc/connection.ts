@@ -5,6 +5,8 @@
  *  `wantsFlush` once, and the owner calls {@link flush} at the end of the turn. The connection flushes earlier in some
  *  cases, such as when the buffer grows large or no call remains open.
  */
+
+import type { WithOptional } from '../with-defaults.ts';
 import { Call, type CallTransport, type Method, type PeerIdentity, type RequestHead } from './call.ts';
 import { frameViolation, priorityBytes, settingBytes, settingViolation } from './frame-rules.ts';
 import {
@@ -33,6 +35,7 @@ import {
   streamHighWaterBytes,
 } from './limits.ts';
 import type { Message } from './pieces.ts';
+import { completeOwner } from './released-transport.ts';
 import { type HeaderBlock, interpretHeaders } from './request-head.ts';
 import type { Ending, ServerStream } from './server-stream.ts';
 import { type GrpcStatus, grpcStatus } from './status.ts';
@@ -97,8 +100,8 @@ export class ServerConnection implements CallTransport, HttpTransport {
   /** Whether data has arrived since the last `checkAlive`. */
   #heard = true;
 
-  constructor(owner: ConnectionOwner, peer: PeerIdentity) {
-    this.#owner = owner;
+  constructor(owner: WithOptional<ConnectionOwner, 'http'>, peer: PeerIdentity) {
+    this.#owner = completeOwner(owner);
     this.peer = peer;
     const { maxStreamsPerConnection, streamWindowBytes, connectionWindowBytes } = owner.limits;
     this.#out.settings([

@@ -1,7 +1,10 @@
 /** A plain HTTP request on an HTTP/2 connection of the gRPC server. */
+
+import type { WithOptional } from '../with-defaults.ts';
 import type { PeerIdentity, RequestHead } from './call.ts';
 import { BodyTooLarge, type HttpExchange } from './http-exchange.ts';
 import { maxHttpBodyBytes, streamHighWaterBytes } from './limits.ts';
+import { completeHttpTransport } from './released-transport.ts';
 import { keepPart, ServerStream } from './server-stream.ts';
 
 /** The operations that an HttpStream needs from its connection. */
@@ -28,9 +31,14 @@ export class HttpStream extends ServerStream implements HttpExchange {
   #isTooLarge = false;
   readonly #body = Promise.withResolvers<Buffer>();
 
-  constructor(transport: HttpTransport, id: number, { method, path }: RequestHead, refusal: string | undefined) {
+  constructor(
+    transport: WithOptional<HttpTransport, 'account'>,
+    id: number,
+    { method, path }: RequestHead,
+    refusal: string | undefined,
+  ) {
     super(id);
-    this.#transport = transport;
+    this.#transport = completeHttpTransport(transport);
     this.method = method;
     this.path = path;
     this.refusal = refusal;

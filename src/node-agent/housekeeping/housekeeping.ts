@@ -17,7 +17,7 @@ import type { PodWorker } from '../pod/worker.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { StatsCollector } from '../stats/collector.ts';
 import type { PodStorage } from '../volumes/pod-storage.ts';
-import { ImageCollector } from './image-collector.ts';
+import { ImageCollector, type ImageCollectorOptions } from './image-collector.ts';
 import { defaultImageGcThresholds } from './image-gc-thresholds.ts';
 import { LogKeeper } from './log-keeper.ts';
 import type { ContainerLog, LogLinks } from './log-links.ts';
@@ -52,14 +52,14 @@ export interface HousekeepingOptions {
   readonly dataDir: string;
   readonly runtime: Runtime;
   readonly storage: PodStorage;
-  readonly keptLogs: KeptFiles | undefined;
+  readonly keptLogs?: KeptFiles | undefined;
   readonly logLinks?: LogLinks | undefined;
   readonly stats: StatsCollector;
   readonly workers: ReadonlyMap<string, PodWorker>;
   /** Receives the IDs of all images that were on the node at `listedAtMs`. */
   readonly onImages: (ids: ReadonlySet<string>, listedAtMs: number) => void;
   /** Whether the agent pulled the image with this ID. */
-  readonly wasPulled: (id: string) => boolean;
+  readonly wasPulled?: ImageCollectorOptions['wasPulled'];
   readonly cgroups: ProcessLimitsOptions['cgroups'];
   /** Returns how much more memory the pods' cgroup allows, or undefined if it has no limit. */
   readonly podMemoryAvailable?: (() => Promise<number | undefined>) | undefined;

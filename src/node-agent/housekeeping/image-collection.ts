@@ -12,7 +12,8 @@ export interface ImageCollectionInput {
   readonly lastUsedMs: ReadonlyMap<string, number>;
   readonly nowMs: number;
   readonly bytesToFree: number;
-  readonly wasPulled: (id: string) => boolean;
+  /** Default: whether the image has a repository digest, as a pulled one does. */
+  readonly wasPulled?: ((id: string) => boolean) | undefined;
   /** Images used or first seen within this time are kept, because a pod may be about to use them. */
   readonly minAgeMs: number;
 }
@@ -21,10 +22,11 @@ export interface ImageCollectionInput {
 const LOCAL_REGISTRY = 'trimast.local/';
 
 export function imagesToRemove(input: ImageCollectionInput): RuntimeImage[] {
-  const { images, used, wasPulled, lastUsedMs, nowMs, minAgeMs } = input;
+  const { images, used, lastUsedMs, nowMs, minAgeMs } = input;
+  const wasPulled = ({ id, digests }: RuntimeImage) => (input.wasPulled ? input.wasPulled(id) : digests.length > 0);
   const at = (image: RuntimeImage) => lastUsedMs.get(image.id) ?? nowMs;
   const candidates = images
-    .filter((image) => wasPulled(image.id) && !isKept(image) && !isUsed(image, used) && nowMs - at(image) >= minAgeMs)
+    .filter((image) => wasPulled(image) && !isKept(image) && !isUsed(image, used) && nowMs - at(image) >= minAgeMs)
     .sort((a, b) => at(a) - at(b));
   const chosen: RuntimeImage[] = [];
   let freed = 0;

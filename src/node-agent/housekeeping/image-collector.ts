@@ -6,7 +6,7 @@ import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Runtime, RuntimeImage } from '../runtime/runtime.ts';
 import { fileSystemUsage } from '../stats/disk-usage.ts';
-import { bytesOver, imagesToRemove, isUsed } from './image-collection.ts';
+import { bytesOver, type ImageCollectionInput, imagesToRemove, isUsed } from './image-collection.ts';
 
 const MIN_AGE_MS = 120_000;
 
@@ -20,7 +20,7 @@ export interface ImageCollectorOptions {
   /** A collectable image that is unused for this long is removed even if the disk has space. */
   readonly maxAgeSeconds?: number | undefined;
   /** Whether the agent pulled the image. Other images are kept, because their source may no longer exist. */
-  readonly wasPulled: (id: string) => boolean;
+  readonly wasPulled?: ImageCollectionInput['wasPulled'];
   /** Called after each listing of the images. */
   readonly onList: (ids: ReadonlySet<string>, listedAtMs: number) => void;
   readonly clock: Clock;

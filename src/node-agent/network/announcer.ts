@@ -17,6 +17,7 @@ import type { openFrameSocket } from './addresses/frame-socket.ts';
 import { type HostAddresses, openHostAddresses } from './addresses/host-addresses.ts';
 import { type Link, LinkVoice } from './addresses/link-voice.ts';
 import { tellNeighbours } from './ip.ts';
+import { completeAnnouncerOptions, type ReleasedAnnouncerOptions } from './released-options.ts';
 
 const retryMs = 1_000;
 /** The lifetime of each address. It equals the time that the masters wait for a node's heartbeats. */
@@ -87,7 +88,8 @@ export class Announcer {
   #isLinkDown = false;
   #stopped = false;
 
-  constructor(options: AnnouncerOptions) {
+  constructor(given: ReleasedAnnouncerOptions) {
+    const options = completeAnnouncerOptions(given);
     this.#options = options;
     const { nodeName, view, clock, host = openHostAddresses(), openSocket } = options;
     this.#host = host;

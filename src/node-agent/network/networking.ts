@@ -35,6 +35,7 @@ import { monitorIp } from './ip.ts';
 import { NeighbourWatch } from './neighbour-watch.ts';
 import { NetworkMetrics } from './network-metrics.ts';
 import { PodNetwork } from './pod-network.ts';
+import { askNobody, completeNetworkingOptions, type ReleasedNetworkingOptions } from './released-options.ts';
 import { Routers } from './routers.ts';
 
 /** Changes of links, addresses, routes and rules within this time are handled together. */
@@ -121,7 +122,12 @@ export interface Networking {
 }
 
 /** Resolves once the cached state has been loaded into the view, even if no master is reachable. */
-export async function startNetworking(options: NetworkingOptions): Promise<Networking> {
+export function startNetworking(
+  given: ReleasedNetworkingOptions & { readonly networkPolicy?: true },
+): Promise<Networking & { readonly policies: PolicyEnforcer }>;
+export function startNetworking(given: ReleasedNetworkingOptions): Promise<Networking>;
+export async function startNetworking(given: ReleasedNetworkingOptions): Promise<Networking> {
+  const options = completeNetworkingOptions(given);
   const { nodeName, masters, credentials, networkFile: file, dataDir, clock, logger } = options;
   const view = new NetworkView();
   const prng = new Prng(randomInt(2 ** 32));
@@ -199,7 +205,7 @@ export async function startNetworking(options: NetworkingOptions): Promise<Netwo
   const announcer: Announcer = new Announcer({
     ...{ nodeName, view, random, clock, logger },
     file: join(dataDir, 'announced.json'),
-    ask: createAskNode(options.certificates),
+    ask: options.certificates ? createAskNode(options.certificates) : askNobody,
     askMasters: () => feed.renew(),
     onLinkDown(isDown) {
       isLinkDown = isDown;
@@ -304,7 +310,7 @@ function isOfPod(line: string): boolean {
 }
 
 function createDns(
-  options: NetworkingOptions,
+  options: Omit<NetworkingOptions, 'certificates'>,
   view: NetworkView,
   nftables: Nftables,
   random: () => number,

@@ -37,6 +37,7 @@ import type { Encryption } from './encryption.ts';
 import { forwardIPv6 } from './forward-ipv6.ts';
 import { type IpLink, ip, ipBatch, ipJson } from './ip.ts';
 import { MasqueradeTable } from './masquerade-table.ts';
+import { completePodNetworkOptions, type ReleasedPodNetworkOptions } from './released-options.ts';
 
 const configName = '10-trimast.conflist';
 /**
@@ -56,7 +57,7 @@ export interface PodNetworkOptions {
   readonly overlay: Overlay;
   /** If false, the pod network is left to another CNI plugin, unless the cluster encrypts pod traffic. */
   readonly podNetwork: boolean;
-  readonly encryption: Encryption;
+  readonly encryption: Pick<Encryption, 'device' | 'isOn' | 'apply' | 'remove'>;
   readonly clusterDns: readonly string[];
   readonly view: NetworkView;
   readonly nftables: Nftables;
@@ -90,8 +91,8 @@ export class PodNetwork {
   #failure: string | undefined;
   #stopWatching: (() => void) | undefined;
 
-  constructor(options: PodNetworkOptions) {
-    this.#options = options;
+  constructor(options: ReleasedPodNetworkOptions) {
+    this.#options = completePodNetworkOptions(options);
     this.table = new MasqueradeTable(options.nftables, options.clock);
     options.view.subscribe((changes, complete) => {
       // Waits for the complete view, because an incomplete set of nodes would remove the routes to the missing ones.

@@ -25,6 +25,7 @@ import { makeFolder } from './make-folder.ts';
 import { MemoryFolder } from './memory-folder.ts';
 import { createMounter, type Mounter } from './mounts.ts';
 import type { Projections } from './projections/index.ts';
+import { completeStorageOptions, type ReleasedStorageOptions } from './released-options.ts';
 import { removeTree } from './remove-tree.ts';
 import { descriptorPath, openInside, readInside } from './safe-open.ts';
 import type { SeLinux } from './selinux/host.ts';
@@ -129,8 +130,8 @@ export interface DiskStorageOptions {
   readonly logs?: Pick<NodeLogs, 'podRemoved' | 'files'>;
 }
 
-export function createDiskStorage(options: DiskStorageOptions): PodStorage {
-  return new DiskStorage(options);
+export function createDiskStorage(options: ReleasedStorageOptions): PodStorage {
+  return new DiskStorage(completeStorageOptions(options));
 }
 
 class DiskStorage implements PodStorage {

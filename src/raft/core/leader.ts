@@ -9,6 +9,7 @@ import type { LeaderHost } from './leader-host.ts';
 import { leaveJoint, type MemberState, planChange } from './membership.ts';
 import { quorumIndex, quorumVote } from './quorum.ts';
 import { ReadOnly, type ReadRequest } from './read-only.ts';
+import { completeHost, type ReleasedHost } from './released-host.ts';
 import { Replicator, totalBytes } from './replicator.ts';
 import type { Configuration, Entry, MembershipChange, Message, ProposedEntry } from './types.ts';
 
@@ -46,8 +47,8 @@ export class Leader {
   /** Whether the committed configuration no longer has this member as a voter. */
   #removed = false;
 
-  constructor(host: LeaderHost, term: number, heartbeatTicks: number) {
-    this.#host = host;
+  constructor(host: LeaderHost | ReleasedHost, term: number, heartbeatTicks: number) {
+    this.#host = completeHost(host);
     this.#term = term;
     this.#heartbeatTicks = heartbeatTicks;
     this.#uncommitted = new Inflights(Number.POSITIVE_INFINITY, host.limits.maxUncommittedBytes);

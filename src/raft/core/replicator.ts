@@ -8,6 +8,7 @@ import type { LeaderHost } from './leader-host.ts';
 import { entryBytes } from './log.ts';
 import { Progress } from './progress.ts';
 import { allMembers } from './quorum.ts';
+import { completeHost, type ReleasedHost } from './released-host.ts';
 import type { Configuration, Entry, Message } from './types.ts';
 
 export class Replicator {
@@ -21,8 +22,8 @@ export class Replicator {
   /** All followers must be sent the commit index up to here without delay. */
   #announcedCommit = 0;
 
-  constructor(host: LeaderHost, term: number, configuration: Configuration) {
-    this.#host = host;
+  constructor(host: LeaderHost | ReleasedHost, term: number, configuration: Configuration) {
+    this.#host = completeHost(host);
     this.#term = term;
     this.addMissing(configuration);
     // Treat every member as active for the first election timeout.

@@ -16,6 +16,7 @@ import { sameAddresses, signRecord, toWire } from './member-record.ts';
 import type { MemberRegistry } from './member-registry.ts';
 import type { Membership } from './membership.ts';
 import type { PeerClients } from './peer-clients.ts';
+import { completeAnnounceOptions, type ReleasedAnnounceOptions } from './released-options.ts';
 
 const checkMs = 1_000;
 const callTimeoutMs = 10_000;
@@ -40,7 +41,8 @@ export interface AnnounceOptions {
   readonly onOutdated: (reason: string) => void;
 }
 
-export async function keepAnnouncing(options: AnnounceOptions): Promise<void> {
+export async function keepAnnouncing(given: ReleasedAnnounceOptions): Promise<void> {
+  const options = completeAnnounceOptions(given);
   const { config, raft, registry, directory, membership, clients, key, logger, signal, onCopy, onOutdated } = options;
   const own = { ...configured(config, config.memberId)! };
   const publicKey = Buffer.from(key.publicKey).toString('base64');

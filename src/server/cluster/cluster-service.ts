@@ -17,6 +17,7 @@ import type { MemberDirectory } from './member-directory.ts';
 import { fromWire, toWire } from './member-record.ts';
 import type { MemberRegistry } from './member-registry.ts';
 import type { Membership } from './membership.ts';
+import { completeServiceOptions, type ReleasedServiceOptions } from './released-options.ts';
 import { type SnapshotSource, sendSnapshot } from './snapshot-source.ts';
 
 /** Limits concurrent snapshots, because each keeps in memory the data that has been overwritten since it began. */
@@ -34,7 +35,7 @@ export interface ClusterServiceOptions {
   readonly membership: Membership;
   readonly registry: MemberRegistry;
   readonly directory: MemberDirectory;
-  readonly level: ClusterLevel;
+  readonly level: Pick<ClusterLevel, 'current'>;
   /**
    * Schedules a restart of this master.
    * @throws Error that says why it could not start again; the master then keeps running
@@ -47,7 +48,8 @@ export interface ClusterServiceOptions {
   readonly logger: Logger;
 }
 
-export function addClusterService(server: grpc.Server, options: ClusterServiceOptions): void {
+export function addClusterService(server: grpc.Server, given: ReleasedServiceOptions): void {
+  const options = completeServiceOptions(given);
   const { memberId, store, snapshotSource, membership, registry, directory, refusal, logger } = options;
   let snapshots = 0;
 

@@ -55,8 +55,9 @@ export interface MembersOptions {
   onBroken(reason: string): void;
   /**
    * Called if the in-memory state can no longer be trusted. The process should restart and reload the state from disk.
+   * Default: `onBroken`.
    */
-  onStateLost(reason: string): void;
+  onStateLost?(reason: string): void;
   onCopy(reason: string): void;
   onOutdated(reason: string): void;
   /** Called when a master rejoins without its data. */
@@ -72,7 +73,7 @@ export function followMembers(
   { config, clusterLogger: logger, ending }: MasterContext,
   { raft, store }: Consensus,
   { peerCredentials }: Certificates,
-  { onBroken, onStateLost, onCopy, onOutdated, onRebuilding, onNextEpoch, onEpochBegun }: MembersOptions,
+  { onBroken, onStateLost = onBroken, onCopy, onOutdated, onRebuilding, onNextEpoch, onEpochBegun }: MembersOptions,
 ): Members {
   const level = new ClusterLevel(store);
   level.check();
