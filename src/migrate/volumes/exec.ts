@@ -79,7 +79,7 @@ async function connect(access: ClusterAccess, pod: ObjectKey, { command, stdin }
   const { cert, key, token } = (await access.credentials?.get()) ?? access;
 
   const settings = {
-    agent: agentFor(access),
+    ...(access.proxyUrl && { agent: agentFor(access) }),
     ca: access.ca,
     cert,
     key,
