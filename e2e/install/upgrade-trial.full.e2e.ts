@@ -144,7 +144,7 @@ describe.skipIf(!hasRelease(released))(`a trial upgrade from ${released}`, { tim
     usersBackups = stateBackups();
     site = await startFragileSite(cluster);
     // The release retries an upload after its body is gone.
-    await expect.poll(() => site.uploads('upload.test'), slowly).toContain('200 0');
+    await waitFor('an empty upload', async () => (await site.uploads('upload.test')).includes('200 0'), patienceMs);
     containers = await runningContainers();
     expect(containers).toEqual(Array(4).fill(expect.stringMatching(/ 0 running$/)));
     writer = new RetryingWriter(cluster.kubeconfig, 'default', 'trial', 10);
@@ -176,7 +176,6 @@ describe.skipIf(!hasRelease(released))(`a trial upgrade from ${released}`, { tim
     await runNew('restart', (await cluster.leader()).name);
     await expectChartApplied('trial');
     await expectAddons(1, 1);
-    expect.soft((await cluster.trimast('addon', 'update', 'ingress')).stderr).toContain('upgrade --finalize');
     expect.soft((await cluster.trimast('config', 'set', 'typedListItems=true')).stderr).toContain('upgrade --finalize');
     await cluster.kubectl(`annotate pvc ${app.claim} backup.trimast.io/consistency=live`);
     const live = await cluster.trimast('volume', 'backup', 'create', app.claim);
@@ -201,6 +200,7 @@ describe.skipIf(!hasRelease(released))(`a trial upgrade from ${released}`, { tim
 
   test('the second upgrade takes over the backups of both versions', async () => {
     await runNew('upgrade', '--trial');
+    expect.soft((await cluster.trimast('addon', 'update', 'ingress')).stderr).toContain('upgrade --finalize');
     await backUp(runNew);
     await expectRestorable(runNew);
     await expectDataAndUsers();
