@@ -1,11 +1,11 @@
 /** Reads and writes Addon objects for the CLI commands. */
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Secret } from '../api/generated/types/core-v1.ts';
 import { isReason } from '../api/status.ts';
 import { resources } from '../api/types.ts';
 import type { ApiClient } from '../client/types.ts';
 import { gone } from '../controllers/runtime/gone.ts';
 import { customResourceDefinitions } from '../controllers/shared/custom-resources.ts';
+import { sleep } from '../lib/async/sleep.ts';
 import { packManifests } from './bundle.ts';
 import { addonDefinition } from './definition.ts';
 import {
@@ -84,7 +84,7 @@ async function replaceSecret(client: ApiClient, secret: Secret): Promise<void> {
 async function ensureKind(client: ApiClient): Promise<void> {
   const key = { name: addonDefinition.metadata!.name! };
   await client.patch(customResourceDefinitions, key, 'apply', addonDefinition, undefined, applyOptions);
-  for (let polls = 0; polls < maxServedPolls; polls++, await delay(servedPollMs)) {
+  for (let polls = 0; polls < maxServedPolls; polls++, await sleep(servedPollMs)) {
     try {
       return void (await client.list(addonResource, { limit: 1 }));
     } catch (error) {

@@ -1,4 +1,6 @@
 /** Records which master reported itself as leader at what time, by polling every master. */
+
+import { sleep } from '../lib/async/sleep.ts';
 import type { ChaosTarget } from './types.ts';
 
 export interface Leading {
@@ -65,7 +67,7 @@ export class LeaderLog {
         }
         current.endMs = atMs;
       }
-      await new Promise((resolve) => setTimeout(resolve, everyMs));
+      await sleep(everyMs);
     }
   }
 }

@@ -1,4 +1,7 @@
 /** Injects the planned faults one at a time and heals each. If a step fails, it tries to undo every possible fault. */
+
+import { waitUntil } from '../lib/async/poll.ts';
+import { sleep } from '../lib/async/sleep.ts';
 import { peerFaults } from './checks/check-freshness.ts';
 import { inject, mastersForFailover } from './faults.ts';
 import type { PlannedFault } from './plan.ts';
@@ -89,12 +92,11 @@ export class Nemesis {
   }
 
   async #untilServing(master: string): Promise<void> {
-    const deadlineMs = performance.now() + servingTimeoutMs;
-    while (performance.now() < deadlineMs) {
+    const serves = async () => {
       const state = await this.#options.target.state(master);
-      if (state?.role === 'leader' || state?.role === 'follower') return;
-      await new Promise((resolve) => setTimeout(resolve, pollMs));
-    }
+      return state?.role === 'leader' || state?.role === 'follower';
+    };
+    if (await waitUntil(serves, { intervalMs: pollMs, timeoutMs: servingTimeoutMs })) return;
     throw new Error(`${master} is still not serving ${servingTimeoutMs} ms after it was started`);
   }
 
@@ -118,15 +120,6 @@ export class Nemesis {
 
   #sleep(ms: number): Promise<void> {
     const { signal } = this.#options;
-    if (ms <= 0 || signal.aborted) return Promise.resolve();
-    return new Promise((resolve) => {
-      const timer = setTimeout(done, ms);
-      function done() {
-        clearTimeout(timer);
-        signal.removeEventListener('abort', done);
-        resolve();
-      }
-      signal.addEventListener('abort', done);
-    });
+    return ms <= 0 ? Promise.resolve() : sleep(ms, { signal });
   }
 }

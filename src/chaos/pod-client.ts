@@ -1,10 +1,10 @@
 /** A pod that opens connections to the Service `default/kubernetes` in a loop, and logs the result of each. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Pod } from '../api/generated/types/core-v1.ts';
 import { resources } from '../api/types.ts';
 import { HttpClient } from '../client/http-client.ts';
 import type { ClusterAccess } from '../client/kubeconfig.ts';
 import { objectPath } from '../client/paths.ts';
+import { sleep } from '../lib/async/sleep.ts';
 
 const name = 'api-client';
 const pauseMs = 100;

@@ -3,6 +3,8 @@
  * then checked for consistency.
  */
 import { arch, availableParallelism, release, type } from 'node:os';
+import { waitUntil } from '../lib/async/poll.ts';
+import { sleep } from '../lib/async/sleep.ts';
 import { programVersion } from '../lib/process/program.ts';
 import { checkAvailability } from './checks/check-availability.ts';
 import { checkFreshness, hasReacted } from './checks/check-freshness.ts';
@@ -110,7 +112,7 @@ export async function runChaos(
   leaderLog.start();
   try {
     await nemesis.run();
-    await waitUntil(aborted, () => nowMs() >= options.durationMs);
+    await waitUntil(() => nowMs() >= options.durationMs, { intervalMs: 50, signal: aborted });
     // If writes are failing at the end of the run, waits until they recover or the gap exceeds the limit.
     await untilWritable();
   } finally {
@@ -203,12 +205,15 @@ class Side {
    * Waits until a write that began after this call is acknowledged, or until no write has been acknowledged for
    * `maxGapMs`.
    */
-  untilWritable(maxGapMs: number, signal: AbortSignal): Promise<void> {
+  async untilWritable(maxGapMs: number, signal: AbortSignal): Promise<void> {
     const sinceMs = this.history.nowMs();
-    return waitUntil(signal, () => {
-      const last = this.history.operations.findLast(isAcknowledgedWrite);
-      return (last?.call ?? -1) >= sinceMs || this.history.nowMs() - Math.max(sinceMs, last?.endMs ?? 0) > maxGapMs;
-    });
+    await waitUntil(
+      () => {
+        const last = this.history.operations.findLast(isAcknowledgedWrite);
+        return (last?.call ?? -1) >= sinceMs || this.history.nowMs() - Math.max(sinceMs, last?.endMs ?? 0) > maxGapMs;
+      },
+      { intervalMs: 50, signal },
+    );
   }
 
   /**
@@ -219,7 +224,7 @@ class Side {
     const last = this.history.operations.findLast((one) => isAcknowledgedWrite(one) && one.revision !== undefined);
     if (maxStaleMs === undefined || !last) return;
     const haveReacted = () => this.#watchers.times.every((watch) => hasReacted(watch, last.revision!, last.call));
-    await waitUntil(signal, () => haveReacted() || this.history.nowMs() - last.endMs > maxStaleMs);
+    await waitUntil(() => haveReacted() || this.history.nowMs() - last.endMs > maxStaleMs, { intervalMs: 50, signal });
   }
 
   stopWork(): Promise<void> {
@@ -273,7 +278,7 @@ async function converge(target: ChaosTarget): Promise<CheckResult> {
       const findings = target.masters.map((master, index) => `${master}: ${told[index]}`);
       return { name, ok: false, detail: `different after ${convergeTimeoutMs} ms`, findings };
     }
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await sleep(100);
   }
 }
 
@@ -296,8 +301,4 @@ function noUnexpectedEnds(target: ChaosTarget): CheckResult {
     detail: ok ? `${target.masters.length} masters` : `${findings.length} did`,
     findings,
   };
-}
-
-async function waitUntil(signal: AbortSignal, isDone: () => boolean): Promise<void> {
-  while (!signal.aborted && !isDone()) await new Promise((resolve) => setTimeout(resolve, 50));
 }

@@ -1,4 +1,8 @@
 /** Runs one watcher per endpoint for the whole run. Each resumes from its last event, and must not miss any. */
+
+import { backoffMs } from '../lib/async/backoff.ts';
+import { waitUntil } from '../lib/async/poll.ts';
+import { sleep } from '../lib/async/sleep.ts';
 import type { RegisterStore, StoreAccess, WatchedEvent } from './types.ts';
 
 export interface WatchLog {
@@ -53,9 +57,8 @@ export class Watchers {
 
   /** Waits at most `timeoutMs` until every watcher has reached `revision`, then stops the watchers. */
   async stop(revision: number, timeoutMs: number): Promise<void> {
-    const deadlineMs = performance.now() + timeoutMs;
     const behind = () => this.logs.some((log) => (log.events.at(-1)?.revision ?? log.fromRevision) < revision);
-    while (behind() && performance.now() < deadlineMs) await new Promise((resolve) => setTimeout(resolve, 20));
+    await waitUntil(() => !behind(), { intervalMs: 20, timeoutMs });
     this.#controller.abort();
     for (const store of this.#stores) store.close();
     await Promise.all(this.#running);
@@ -81,7 +84,7 @@ export class Watchers {
       stream.endMs = this.#nowMs();
       if (signal.aborted) return;
       log.resumptions++;
-      await new Promise((resolve) => setTimeout(resolve, Math.min(maxPauseMs, pauseMs * 2 ** failures)));
+      await sleep(backoffMs(failures, pauseMs, maxPauseMs));
     }
   }
 }

@@ -3,6 +3,8 @@
  * deleted and replaced after a fixed number of operations, so that histories are quick to check and the store does not
  * grow.
  */
+
+import { sleep } from '../lib/async/sleep.ts';
 import { Prng } from '../lib/prng.ts';
 import type { History } from './history.ts';
 import type { Held, RegisterStore, Request, StoreAccess } from './types.ts';
@@ -139,8 +141,4 @@ export class Workload {
   #freshKey(): Key {
     return { name: `key-${this.#nextKey++}`, operations: 0, retiring: false };
   }
-}
-
-function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, Math.max(0, ms)));
 }

@@ -1,20 +1,10 @@
+/** The released import path of the backoff and the sleep, which are in `src/lib/async`. */
+import { sleep } from '../lib/async/sleep.ts';
 import type { Clock } from '../lib/clock.ts';
 
-/** The n-th delay (n from 0) of an exponential back-off, in milliseconds. */
-export function backoffMs(attempt: number, baseMs: number, maxMs: number): number {
-  return Math.min(maxMs, baseMs * 2 ** Math.min(attempt, 30));
-}
+export { backoffMs } from '../lib/async/backoff.ts';
 
-/** Resolves after `delayMs`, or as soon as the signal aborts. */
+/** @deprecated Use `sleep` from `src/lib/async/sleep.ts`. */
 export function delay(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal?.aborted) return resolve();
-    const done = () => {
-      cancel();
-      signal?.removeEventListener('abort', done);
-      resolve();
-    };
-    const cancel = clock.setTimer(delayMs, done);
-    signal?.addEventListener('abort', done, { once: true });
-  });
+  return sleep(delayMs, { clock, signal });
 }

@@ -7,10 +7,11 @@
  */
 import { ApiError } from '../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
+import { backoffMs } from '../lib/async/backoff.ts';
+import { sleep } from '../lib/async/sleep.ts';
 import { Slices } from '../lib/async/time-slices.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { backoffMs, delay } from './backoff.ts';
 import { CacheProgress, type CacheState } from './cache-progress.ts';
 import { type Indexer, keyOf, ObjectCache } from './object-cache.ts';
 import { handlersLoop, LoopGuard, type ObjectGuard } from './object-guard.ts';
@@ -261,7 +262,7 @@ export class Informer<T extends TypedObject> {
           this.#hasSynced = true;
           this.#synced.resolve(true);
           this.#progress.confirmed(Number.POSITIVE_INFINITY);
-          await delay(this.#clock, absentRetryMs, round);
+          await sleep(absentRetryMs, { clock: this.#clock, signal: round });
           continue;
         }
         if (this.#resourceVersion !== revisionBefore) failures = 0;
@@ -278,7 +279,7 @@ export class Informer<T extends TypedObject> {
           'list-watch failed, will retry',
         );
       }
-      await delay(this.#clock, backoffMs(failures++, backoffBaseMs, backoffMaxMs), round);
+      await sleep(backoffMs(failures++, backoffBaseMs, backoffMaxMs), { clock: this.#clock, signal: round });
     }
     signal.removeEventListener('abort', onAbort);
   }

@@ -9,9 +9,9 @@
 import type { Lease, LeaseSpec } from '../api/generated/types/coordination-v1.ts';
 import { isReason } from '../api/status.ts';
 import { resources } from '../api/types.ts';
+import { sleep } from '../lib/async/sleep.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { delay } from './backoff.ts';
 import type { ApiClient } from './types.ts';
 
 export interface ElectionTimes {
@@ -120,7 +120,7 @@ export class LeaderElection implements Election {
     const { random = Math.random } = this.#options;
     while (!signal.aborted) {
       if (await this.#tryOnce()) return true;
-      await delay(this.#clock, this.#times.retryPeriodMs * (1 + jitter * random()), signal);
+      await sleep(this.#times.retryPeriodMs * (1 + jitter * random()), { clock: this.#clock, signal });
     }
     return false;
   }
@@ -128,12 +128,15 @@ export class LeaderElection implements Election {
   async hold(signal: AbortSignal): Promise<void> {
     const { renewDeadlineMs, retryPeriodMs } = this.#times;
     while (!signal.aborted && this.isLeading) {
-      await delay(this.#clock, retryPeriodMs, signal);
+      await sleep(retryPeriodMs, { clock: this.#clock, signal });
       if (signal.aborted) return;
       const over = new AbortController();
       const leftMs = this.#renewedMs + renewDeadlineMs - this.#clock.monotonicMs();
       // A hanging request must not keep `hold` running after leadership has expired.
-      const deadline = delay(this.#clock, Math.max(0, leftMs), AbortSignal.any([signal, over.signal]));
+      const deadline = sleep(Math.max(0, leftMs), {
+        clock: this.#clock,
+        signal: AbortSignal.any([signal, over.signal]),
+      });
       await Promise.race([this.#tryOnce(), deadline]);
       over.abort();
     }

@@ -2,7 +2,7 @@
  * Detects a master that has lost power or is frozen. Its connections stay open and silent, exactly like those of a
  * quiet watch or a slow list. The client therefore probes a silent master while requests to it are pending.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep } from '../lib/async/sleep.ts';
 
 /** A master with pending requests is probed after one to two of these intervals without a response or event. */
 export const idleCheckMs = 1_500;
@@ -37,7 +37,7 @@ export class Liveness {
     this.#isChecking = true;
     while (this.#waiting.size > 0) {
       this.#wasHeard = false;
-      await sleep(idleCheckMs, undefined, { ref: false });
+      await sleep(idleCheckMs, { ref: false });
       if (this.#wasHeard || this.#waiting.size === 0 || !(await this.#isDead()) || this.#wasHeard) continue;
       const waiting = [...this.#waiting];
       this.#waiting.clear();

@@ -3,9 +3,10 @@
  * requeued once afterwards, and a key that is already waiting is not added again. Memory is therefore bounded by the
  * number of keys, and level-based reconcilers miss nothing.
  */
+
+import { backoffMs } from '../lib/async/backoff.ts';
 import { type Clock, systemClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { backoffMs } from './backoff.ts';
 import { observeQueue, type QueueMetrics } from './work-queue-metrics.ts';
 
 /**

@@ -2,7 +2,9 @@
  * Applies a rate limit, a timeout and retries to the calls to any cloud provider. When the cloud is busy or
  * unreachable, the back-off delays all calls.
  */
-import { backoffMs, delay } from '../client/backoff.ts';
+
+import { backoffMs } from '../lib/async/backoff.ts';
+import { sleep } from '../lib/async/sleep.ts';
 import type { Clock } from '../lib/clock.ts';
 import { CloudError } from './provider.ts';
 
@@ -67,7 +69,7 @@ export class CloudCalls {
         this.#nextMs = nowMs + this.#intervalMs;
         return;
       }
-      await delay(this.#clock, this.#nextMs - nowMs, this.#signal);
+      await sleep(this.#nextMs - nowMs, { clock: this.#clock, signal: this.#signal });
     }
   }
 

@@ -1,12 +1,13 @@
 /** Starts the cloud provider's controllers, and their replacements for clusters without a cloud. */
 import type { Node, Service } from '../api/generated/types/core-v1.ts';
 import { resources } from '../api/types.ts';
-import { backoffMs, delay } from '../client/backoff.ts';
 import { EventRecorder } from '../client/events.ts';
 import type { InformerSet } from '../client/informer-set.ts';
 import type { LeaderContext } from '../client/types.ts';
 import type { ControllerContext } from '../controllers/runtime/context.ts';
 import type { Runnable } from '../controllers/runtime/control-loop.ts';
+import { backoffMs } from '../lib/async/backoff.ts';
+import { sleep } from '../lib/async/sleep.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { HolderProbe, type ProbedNode } from './bare-metal/holder-probe.ts';
@@ -109,7 +110,7 @@ async function describe(
     } catch (error) {
       if (!signal.aborted && (failures & (failures - 1)) === 0)
         logger.warn({ error: (error as Error).message }, "cannot read the cloud provider's capabilities; retrying");
-      await delay(clock, backoffMs(failures, firstPauseMs, maxPauseMs), signal);
+      await sleep(backoffMs(failures, firstPauseMs, maxPauseMs), { clock, signal });
     }
   }
   return undefined;

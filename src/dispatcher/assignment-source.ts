@@ -18,9 +18,9 @@ import { logSystemNamespace } from '../api/log-pipelines/types.ts';
 import { isMirrorPod } from '../api/meta/pod-references.ts';
 import { withoutManagedFields } from '../api/meta/without-managed-fields.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../api/types.ts';
-import { delay } from '../client/backoff.ts';
 import { Informer, type InformerHandler } from '../client/informer.ts';
 import type { ApiClient, ObjectKey } from '../client/types.ts';
+import { sleep } from '../lib/async/sleep.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { BufferArena } from '../lib/runtime-tuning/buffer-arena.ts';
@@ -238,7 +238,7 @@ export class AssignmentSource {
     const { clock } = this.#options;
     const deadlineMs = clock.monotonicMs() + 2 * bookmarkIntervalMs;
     while (this.#latest < revision && !signal.aborted && clock.monotonicMs() < deadlineMs)
-      await delay(clock, pollMs, signal);
+      await sleep(pollMs, { clock, signal });
   }
 
   /** The highest revision of any informer. The others may still be processing earlier events. */
@@ -287,12 +287,13 @@ export class AssignmentSource {
       this.#projections.ready,
       ...this.#informers.map((informer) => informer.synced),
     ]);
-    while (this.revision === 0 && !signal.aborted) await delay(this.#options.clock, pollMs, signal);
+    while (this.revision === 0 && !signal.aborted) await sleep(pollMs, { clock: this.#options.clock, signal });
   }
 
   /** Resolves once the pod cache has reached `revision`, or the signal aborts. */
   async podsReached(revision: number, signal: AbortSignal): Promise<void> {
-    while (this.#pods.revision < revision && !signal.aborted) await delay(this.#options.clock, pollMs, signal);
+    while (this.#pods.revision < revision && !signal.aborted)
+      await sleep(pollMs, { clock: this.#options.clock, signal });
   }
 
   /**

@@ -3,8 +3,8 @@
  * receiving updates without noticing, because their own streams still work, so the master must disconnect them.
  */
 import { resources } from '../api/types.ts';
-import { delay } from '../client/backoff.ts';
 import type { ApiClient } from '../client/types.ts';
+import { runPeriodically } from '../lib/async/run-periodically.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { busyIsolationMs, isolationMs, isolationProbeMs } from './limits.ts';
@@ -44,7 +44,7 @@ export async function watchIsolation(options: IsolationWatchOptions): Promise<vo
   };
   arm();
   signal.addEventListener('abort', () => cancel(), { once: true });
-  while (!signal.aborted) {
+  await runPeriodically({ intervalMs: isolationProbeMs, clock, signal }, async () => {
     try {
       await client.list(resources.namespaces, { limit: 1, signal });
       if (!signal.aborted) arm();
@@ -52,6 +52,5 @@ export async function watchIsolation(options: IsolationWatchOptions): Promise<vo
     } catch (error) {
       logger.debug({ err: error }, 'a linearizable read failed');
     }
-    await delay(clock, isolationProbeMs, signal);
-  }
+  });
 }

@@ -1,6 +1,7 @@
 /** Retries API requests after transient failures until they succeed, fail permanently, or the signal aborts. */
 import { ApiError, isReason, type StatusReason } from '../api/status.ts';
-import { backoffMs, delay } from '../client/backoff.ts';
+import { backoffMs } from '../lib/async/backoff.ts';
+import { sleep } from '../lib/async/sleep.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { retryBaseMs, retryMaxMs } from './limits.ts';
@@ -44,7 +45,7 @@ export async function retry<T>(options: RetryOptions, attempt: (count: number) =
       // Retry a first conflict without delay: the next attempt reads the new version.
       if (count === 0 && isReason(error, 'Conflict')) continue;
       options.logger.debug({ err: error, attempt: count }, 'an API request failed; will retry');
-      await delay(options.clock, backoffMs(count, retryBaseMs, retryMaxMs), options.signal);
+      await sleep(backoffMs(count, retryBaseMs, retryMaxMs), { clock: options.clock, signal: options.signal });
       if (options.signal.aborted) throw error;
     }
   }

@@ -3,7 +3,7 @@
  * assumes that a response is pending if the client sent data last, or the backend has sent nothing yet.
  */
 import type { Socket } from 'node:net';
-import { setTimeout } from 'node:timers/promises';
+import { sleep } from '../lib/async/sleep.ts';
 
 /**
  * The idle time that `finish` requires at first before it closes a connection. Pauses within a response rarely last
@@ -64,7 +64,7 @@ export class Connections {
         backend?.unpipe(client);
         client.end();
       }
-      await setTimeout(quietMs);
+      await sleep(quietMs);
     }
   }
 

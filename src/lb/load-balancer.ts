@@ -6,7 +6,7 @@
  * of silence, or of being unready, a backend's connections are closed if another backend can take them.
  */
 import { type AddressInfo, createServer, type Server } from 'node:net';
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '../lib/async/sleep.ts';
 import type { Logger } from '../lib/logger.ts';
 import { ReloadingCertificates } from '../lib/tls/reloading-certificates.ts';
 import { keepCertificates } from '../pki/renewal/keeper.ts';
@@ -60,7 +60,7 @@ export async function startLoadBalancer(
   const connections = new Connections();
   const server = createListener({ pool, connections, logger });
   try {
-    if (endPredecessor) await Promise.race([pool.firstReady, delay(readyTimeoutMs)]);
+    if (endPredecessor) await Promise.race([pool.firstReady, sleep(readyTimeoutMs)]);
     await takeAddress(server, listen, endPredecessor);
   } catch (error) {
     stopChecks();

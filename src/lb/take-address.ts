@@ -3,7 +3,7 @@
  * milliseconds during the handover.
  */
 import type { Server } from 'node:net';
-import { setTimeout } from 'node:timers/promises';
+import { sleep } from '../lib/async/sleep.ts';
 import type { HostAndPort } from './parse-address.ts';
 
 const retryMs = 2;
@@ -26,7 +26,7 @@ export async function takeAddress(
       const hint = isInUse ? '; is another program using it?' : '';
       throw new Error(`cannot listen on ${host}:${port}: ${refusal.message}${hint}`, { cause: refusal });
     }
-    await setTimeout(retryMs);
+    await sleep(retryMs);
   }
 }
 

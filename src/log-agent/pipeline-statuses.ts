@@ -13,6 +13,7 @@ import {
 } from '../api/log-pipelines/types.ts';
 import { isReason } from '../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
+import { backoffMs } from '../lib/async/backoff.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/registry.ts';
@@ -129,7 +130,7 @@ export class PipelineStatuses {
     known.cancelTimer = undefined;
     const isToTell = !known.written || known.written.problem !== known.problem || known.written.drops !== known.drops;
     // Add jitter, because other nodes retry writes to the same object.
-    const delayMs = Math.min(settleMs * 2 ** known.failures, maxRetryMs) * (0.5 + Math.random());
+    const delayMs = backoffMs(known.failures, settleMs, maxRetryMs) * (0.5 + Math.random());
     if (isToTell) this.#writeIn(known, delayMs);
   }
 }

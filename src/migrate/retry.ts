@@ -1,6 +1,6 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { ApiError, type StatusReason } from '../api/status.ts';
-import { backoffMs } from '../client/backoff.ts';
+import { backoffMs } from '../lib/async/backoff.ts';
+import { sleep } from '../lib/async/sleep.ts';
 
 /** The maximum number of attempts. The delays between them add up to several seconds, to outlast a leader election. */
 const maxAttempts = 8;
@@ -20,7 +20,7 @@ export async function retrying<T>(step: () => Promise<T>, alsoIf?: (error: ApiEr
     } catch (error) {
       const isTransient = error instanceof ApiError && (passing.includes(error.reason) || alsoIf?.(error));
       if (!isTransient || attempt === maxAttempts) throw error;
-      await delay(backoffMs(attempt, 50, 4_000));
+      await sleep(backoffMs(attempt, 50, 4_000));
     }
   }
 }

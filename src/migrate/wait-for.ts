@@ -1,6 +1,6 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import type { GroupVersionResource, TypedObject } from '../api/types.ts';
 import type { ApiClient, ListOptions } from '../client/types.ts';
+import { sleep } from '../lib/async/sleep.ts';
 import { retrying } from './retry.ts';
 
 const relistDelayMs = 500;
@@ -28,7 +28,7 @@ export async function waitFor<T extends TypedObject>(
       else objects.set(event.object.metadata?.name, event.object);
       if (isReached([...objects.values()])) return true;
     }
-    await delay(relistDelayMs);
+    await sleep(relistDelayMs);
   }
   selection.signal?.throwIfAborted();
   return false;

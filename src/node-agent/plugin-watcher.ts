@@ -5,6 +5,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type PluginInfo, Registration } from '../gen/kubernetes/pluginregistration/v1/api_pb.ts';
+import { backoffMs } from '../lib/async/backoff.ts';
 import { KeyedSemaphore } from '../lib/async/keyed-semaphore.ts';
 import type { Clock } from '../lib/clock.ts';
 import { watchDirectory } from '../lib/fs/watch-directory.ts';
@@ -132,7 +133,7 @@ export class PluginWatcher<P extends RegisteredPlugin> {
     } catch (error) {
       if (!isCurrent()) return;
       logger[failures === 0 ? 'warn' : 'debug']({ err: error, socket: name }, 'cannot register the plugin, will retry');
-      const delayMs = Math.min(FIRST_RETRY_MS * 2 ** Math.min(failures, 16), MAX_RETRY_MS);
+      const delayMs = backoffMs(failures, FIRST_RETRY_MS, MAX_RETRY_MS);
       entry.cancelRetry = clock.setTimer(delayMs, () => void this.#attempt(name, entry, failures + 1));
     }
   }

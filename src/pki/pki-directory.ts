@@ -7,6 +7,7 @@
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { waitUntil } from '../lib/async/poll.ts';
 import { makeDirectorySync, renameDurablySync, replaceFileSync } from '../lib/fs/durable-file.ts';
 import { refuseEmptyFiles } from '../lib/fs/empty-file.ts';
 import { replacePair, settlePair } from '../lib/tls/pair-files.ts';
@@ -96,8 +97,7 @@ export class PkiDirectory {
     const { issueCertificate } = await import('./certificate-authority.ts');
     const issued = await issueCertificate(await this.#ca(), request);
     // Retry while another process holds the pair's lock.
-    while (!replacePair({ certFile, keyFile }, issued))
-      await new Promise((resolve) => setTimeout(resolve, lockPauseMs));
+    await waitUntil(() => replacePair({ certFile, keyFile }, issued), { intervalMs: lockPauseMs });
     return true;
   }
 

@@ -7,6 +7,8 @@
  * - unschedulable: fits on no node, and is retried after a relevant event or at the latest after
  *   `unschedulableRetryMs`.
  */
+
+import { backoffMs } from '../lib/async/backoff.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { ClusterEvent } from './framework/plugin.ts';
 import { Heap } from './heap.ts';
@@ -195,7 +197,7 @@ export class SchedulingQueue {
   }
 
   #backOff(waiting: Waiting): void {
-    const pauseMs = Math.min(longestBackoffMs, firstBackoffMs * 2 ** (waiting.attempts - 1));
+    const pauseMs = backoffMs(waiting.attempts - 1, firstBackoffMs, longestBackoffMs);
     const dueAtMs = waiting.triedAtMs + pauseMs;
     if (dueAtMs <= this.#clock.monotonicMs()) this.#activate(waiting);
     else this.#sleep(waiting, dueAtMs);

@@ -14,6 +14,7 @@ import {
 } from '../backup/index.ts';
 import { type ScheduledTargetOptions, scheduledTarget } from '../backup/scheduled-target.ts';
 import type { LeaderContext } from '../client/types.ts';
+import { backoffMs } from '../lib/async/backoff.ts';
 import { type Clock, isFromFuture } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { metrics } from '../lib/metrics/registry.ts';
@@ -112,7 +113,7 @@ export function startBackupLoop(
     const timesMs = damaged.map(({ takenAt }) => Date.parse(takenAt)).filter((takenMs) => takenMs > lastMs);
     if (timesMs.length === 0) return 0;
     const newestMs = timesMs.reduce((a, b) => Math.max(a, b));
-    return Math.min(newestMs + retryMs * 2 ** (timesMs.length - 1), nextDueMs(schedule, newestMs, newestMs));
+    return Math.min(newestMs + backoffMs(timesMs.length - 1, retryMs), nextDueMs(schedule, newestMs, newestMs));
   };
   /** Returns the time at which the next backup is due. It is in the past if the backup is late. */
   const plan = async (): Promise<number> => {

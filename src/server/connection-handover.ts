@@ -8,7 +8,7 @@
  */
 import { lookup } from 'node:dns/promises';
 import { connect, isIPv6 } from 'node:net';
-import { delay } from '../client/backoff.ts';
+import { sleep } from '../lib/async/sleep.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { runTool } from '../lib/process/run-tool.ts';
@@ -88,14 +88,14 @@ export async function takeOverConnections(handover: Handover, context: HandoverC
  * aborted.
  */
 async function resolve(host: string, family: 4 | 6, { clock, signal }: HandoverContext): Promise<string | undefined> {
-  const found = await Promise.race([lookup(host, { family }).catch(() => undefined), delay(clock, 200, signal)]);
+  const found = await Promise.race([lookup(host, { family }).catch(() => undefined), sleep(200, { clock, signal })]);
   return found && found.family === family ? found.address : undefined;
 }
 
 async function whileAnswering(host: string, port: number, { clock, signal }: HandoverContext): Promise<void> {
   for (let waitedMs = 0; waitedMs < handoverMs && !signal.aborted; waitedMs += probeIntervalMs) {
     if (!(await isMachineUp(host, port))) return;
-    await delay(clock, probeIntervalMs, signal);
+    await sleep(probeIntervalMs, { clock, signal });
   }
 }
 

@@ -7,8 +7,9 @@
  * first, the loops start after a short pause and yield to the event loop in between. Loops marked `urgent` start at
  * once.
  */
-import { delay } from '../client/backoff.ts';
 import type { ApiClient, LeaderContext } from '../client/types.ts';
+import { nextBackoffMs } from '../lib/async/backoff.ts';
+import { sleep } from '../lib/async/sleep.ts';
 import { Slices } from '../lib/async/time-slices.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -110,7 +111,7 @@ async function startLoops(
 ): Promise<void> {
   const { signal } = context;
   for (const loop of loops) if (loop.urgent) void startLoop(loop, context, logger);
-  if (pauseMs > 0) await delay(clock, pauseMs, signal);
+  if (pauseMs > 0) await sleep(pauseMs, { clock, signal });
   const slices = new Slices();
   for (const loop of loops) {
     if (loop.urgent) continue;
@@ -122,14 +123,14 @@ async function startLoops(
 
 /** Starts a loop, and retries with backoff until it starts or leadership ends. */
 export async function startLoop(loop: LeaderLoop, context: LeaderContext, logger: Logger): Promise<void> {
-  for (let pauseMs = 100; !context.signal.aborted; pauseMs = Math.min(5_000, pauseMs * 2)) {
+  for (let pauseMs = 100; !context.signal.aborted; pauseMs = nextBackoffMs(pauseMs, 5_000)) {
     try {
       await loop.start(context);
       return;
     } catch (error) {
       if (context.signal.aborted) return;
       logger.warn({ loop: loop.name, error: String(error), pauseMs }, 'a leader loop failed to start; retrying');
-      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      await sleep(pauseMs);
     }
   }
 }

@@ -6,6 +6,7 @@
  * cluster has replaced. Merely being unreachable, lagging or finding an unknown format does not cause a rebuild.
  */
 
+import { sleep } from '../lib/async/sleep.ts';
 import { closeFolder, closeTree } from '../lib/fs/private-directory.ts';
 import { createLogger, type Logger, lastWords } from '../lib/logger.ts';
 import { beginAnew } from '../lib/process/program.ts';
@@ -219,7 +220,7 @@ async function start(
     async beforeServing() {
       // Pauses before serving a new single-master cluster. If this master has only lost its disk, its former peers
       // connect during the pause and reveal that, before clients can see an empty cluster.
-      if (beginsAlone) await new Promise((resolve) => setTimeout(resolve, aloneMs));
+      if (beginsAlone) await sleep(aloneMs);
       await standIn?.close();
       standIn = undefined;
       if (!rebuild) return;
@@ -283,7 +284,7 @@ async function start(
   });
   const stopAndRestart = async () => {
     // The stop may be cut short, because everything acknowledged is already on disk.
-    await Promise.race([master?.stop(), new Promise((resolve) => setTimeout(resolve, stopTimeoutMs))]);
+    await Promise.race([master?.stop(), sleep(stopTimeoutMs)]);
     beginAnew();
   };
   return master;

@@ -5,7 +5,7 @@
  * the old one expires.
  */
 import { createServer, isIPv6, type Server, type Socket } from 'node:net';
-import { delay } from '../client/backoff.ts';
+import { sleep } from '../lib/async/sleep.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
 import { deviceFor, ip, ipJson, tellNeighbours } from '../node-agent/network/ip.ts';
@@ -63,7 +63,7 @@ export async function holdVirtualAddress(options: VirtualAddressOptions): Promis
     } catch (error) {
       logger.warn({ address, err: error }, 'could not set up or renew the virtual address; retrying');
     }
-    await delay(clock, renewMs, signal);
+    await sleep(renewMs, { clock, signal });
   }
   server?.close();
   if (dev === undefined) return;

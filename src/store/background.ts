@@ -1,4 +1,6 @@
 /** Scans the whole state in slices, and yields to the event loop between them. */
+
+import { sleep } from '../lib/async/sleep.ts';
 import type { State } from './state.ts';
 import { StateHash } from './state-hash.ts';
 import { type RevisionHash, StoreError, type Verification } from './types.ts';
@@ -65,8 +67,5 @@ export async function verify(
 }
 
 export function nextTurn(pauseMs: number): Promise<void> {
-  return new Promise((resolve) => {
-    if (pauseMs > 0) setTimeout(resolve, pauseMs);
-    else setImmediate(resolve);
-  });
+  return pauseMs > 0 ? sleep(pauseMs) : new Promise((resolve) => setImmediate(resolve));
 }

@@ -2,6 +2,8 @@
  * Decides when Helm runs for a chart. At most one Job runs at a time, and a change of the chart waits for a started Job
  * to end. Pure.
  */
+
+import { backoffMs } from '../../lib/async/backoff.ts';
 import type { JobState } from './job.ts';
 import type { ChartRun } from './types.ts';
 
@@ -46,6 +48,6 @@ export function planRun({ run, job, inputs, maxRetries = Number.POSITIVE_INFINIT
   // A user requests a retry by deleting the failed Job.
   if (!job) return retry;
   if (run.failures > maxRetries) return { action: 'wait' };
-  const afterMs = Date.parse(run.failedAt ?? '') + Math.min(maxRetryMs, firstRetryMs * 2 ** (run.failures - 1)) - nowMs;
+  const afterMs = Date.parse(run.failedAt ?? '') + backoffMs(run.failures - 1, firstRetryMs, maxRetryMs) - nowMs;
   return afterMs > 0 ? { action: 'wait', afterMs: Math.min(afterMs, maxRetryMs) } : retry;
 }

@@ -6,8 +6,8 @@ import type { APIService, APIServiceCondition } from '../../api/generated/types/
 import type { Service } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
-import { delay } from '../../client/backoff.ts';
 import type { ApiClient, LeaderContext } from '../../client/types.ts';
+import { runPeriodically } from '../../lib/async/run-periodically.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { apiServiceLost } from '../metrics/aggregator-metrics.ts';
@@ -63,12 +63,11 @@ export function startAvailability(
     }
   };
   const loop = async (): Promise<void> => {
-    while (!signal.aborted) {
+    await runPeriodically({ intervalMs: unavailableIntervalMs, clock, signal }, async () => {
       await round().catch((error: unknown) =>
         logger.warn({ error: String(error) }, 'could not check the availability of APIServices'),
       );
-      await delay(clock, unavailableIntervalMs, signal);
-    }
+    });
   };
   void loop();
 }

@@ -6,8 +6,8 @@
 import type { KindRegistry } from '../../api/definition.ts';
 import type { APIService } from '../../api/generated/types/apiregistration-v1.ts';
 import { isReason } from '../../api/status.ts';
-import { delay } from '../../client/backoff.ts';
 import type { ApiClient, LeaderContext } from '../../client/types.ts';
+import { runPeriodically } from '../../lib/async/run-periodically.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { virtualResources } from '../virtual/index.ts';
@@ -80,7 +80,7 @@ export function startLocalServices(
 ): void {
   const loop = async (): Promise<void> => {
     let before = '';
-    while (!signal.aborted) {
+    await runPeriodically({ intervalMs: checkMs, clock, signal }, async () => {
       const wanted = localApiServices([...registry.definitions, ...virtualResources]);
       const names = wanted.map(({ metadata }) => metadata!.name).join();
       try {
@@ -89,8 +89,7 @@ export function startLocalServices(
       } catch (error) {
         if (!signal.aborted) logger.warn({ error: String(error) }, 'could not write the local APIServices; retrying');
       }
-      await delay(clock, checkMs, signal);
-    }
+    });
   };
   void loop();
 }

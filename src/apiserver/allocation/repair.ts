@@ -8,8 +8,8 @@ import type { Service } from '../../api/generated/types/core-v1.ts';
 import type { IPAddress } from '../../api/generated/types/networking-v1.ts';
 import { encodeForStorage } from '../../api/storage-codec.ts';
 import { resources } from '../../api/types.ts';
-import { delay } from '../../client/backoff.ts';
 import type { LeaderContext } from '../../client/types.ts';
+import { runPeriodically } from '../../lib/async/run-periodically.ts';
 import { Slices } from '../../lib/async/time-slices.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -30,7 +30,7 @@ export async function repairServiceAllocations(
   clock: Clock,
   logger: Logger,
 ): Promise<void> {
-  while (!signal.aborted) {
+  await runPeriodically({ intervalMs, clock, signal }, async () => {
     try {
       await store.linearizable({ signal, timeoutMs: linearizableTimeoutMs });
       for (const { reason, transaction } of await repairs(store, clock.nowMs())) {
@@ -41,8 +41,7 @@ export async function repairServiceAllocations(
       if (!signal.aborted)
         logger.warn({ err: error }, 'could not check or repair the address and node port allocations of Services');
     }
-    await delay(clock, intervalMs, signal);
-  }
+  });
 }
 
 export interface Repair {

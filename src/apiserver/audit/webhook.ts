@@ -2,6 +2,9 @@
  * Sends audit events to a webhook in batches, with retries. Events that overflow the buffer or run out of retries are
  * dropped and counted.
  */
+
+import { backoffMs } from '../../lib/async/backoff.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { type EndpointConfig, HttpsEndpoint } from '../outgoing/https-endpoint.ts';
@@ -82,7 +85,7 @@ export class AuditWebhook implements AuditSink {
           break;
         } catch (error) {
           if (attempt < attempts && !this.#closed) {
-            await new Promise<void>((resolve) => void this.#clock.setTimer(firstRetryMs * 2 ** (attempt - 1), resolve));
+            await sleep(backoffMs(attempt - 1, firstRetryMs), { clock: this.#clock });
             continue;
           }
           auditErrors.with('webhook').add(items.length);

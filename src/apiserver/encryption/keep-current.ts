@@ -2,8 +2,8 @@
  * The leader's re-encryption loop. It rewrites values that are in plaintext or under an old key, purges their old
  * versions (old-forms.ts), and drops unused data keys. A new leader starts over and finds the remaining work.
  */
-import { delay } from '../../client/backoff.ts';
 import type { LeaderContext } from '../../client/types.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { dataKeysKey } from './data-keys.ts';
 import type { KeyRing } from './key-ring.ts';
@@ -82,7 +82,10 @@ export async function keepCurrent(context: LeaderContext, options: KeepCurrentOp
       if (!signal.aborted)
         logger.warn({ err: error }, 'could not update the data keys or re-encrypt stored objects; retrying');
     }
-    await delay(clock, failed ? failedMs : waits ? busyMs : idleMs, AbortSignal.any([signal, changed.signal]));
+    await sleep(failed ? failedMs : waits ? busyMs : idleMs, {
+      clock,
+      signal: AbortSignal.any([signal, changed.signal]),
+    });
     if (!waits) clean = undefined;
   }
 }

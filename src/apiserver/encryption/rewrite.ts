@@ -3,6 +3,8 @@
  * a new leader finds the remaining values by scanning again. An object that changes meanwhile is skipped, because that
  * write already used the current key.
  */
+
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { type KeyValue, type ObjectStore, prefixEnd, StoreError } from '../../store/types.ts';
 import { describePrefix } from './cipher.ts';
@@ -108,7 +110,7 @@ export async function rewriteStale(options: RewriteOptions): Promise<Rewritten> 
         const batch = stale.slice(at, at + batchSize);
         await Promise.all(batch.map((item) => rewriteOne(item, options, failures)));
         written += batch.length;
-        await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
+        await sleep(pauseMs, { clock });
       }
     }
   }

@@ -1,7 +1,7 @@
 /** Runs on the leader. Maintains the default objects and the `Dangling` condition of FlowSchemas. */
 import { isReason } from '../../api/status.ts';
-import { delay } from '../../client/backoff.ts';
 import type { ApiClient, LeaderContext } from '../../client/types.ts';
+import { runPeriodically } from '../../lib/async/run-periodically.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { ensureDefaultConfig, flowSchemas } from './default-config.ts';
@@ -24,7 +24,7 @@ export async function startKeepingConfig(
   await ensureDefaultConfig(client);
   const loop = async (): Promise<void> => {
     let seen = -1;
-    while (!signal.aborted) {
+    await runPeriodically({ intervalMs: checkMs, clock, signal }, async () => {
       const { changes } = fairness;
       try {
         if (changes !== seen) {
@@ -39,8 +39,7 @@ export async function startKeepingConfig(
             'could not update the FlowSchemas or PriorityLevelConfigurations; retrying',
           );
       }
-      await delay(clock, checkMs, signal);
-    }
+    });
   };
   void loop();
 }

@@ -13,6 +13,7 @@ import {
   ProcessOutputSchema,
   type ProcessStart,
 } from '../../gen/trimast/call/v1/call_pb.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Call } from './call.ts';
 import { messagesOf } from './frames.ts';
 import type { Method } from './methods.ts';
@@ -120,7 +121,7 @@ async function giveInput(inputs: AsyncIterable<Buffer>, socket: WebSocket): Prom
       const { width, height } = input.value;
       send(channels.resize, Buffer.from(JSON.stringify({ Width: width, Height: height })));
     }
-    while (socket.bufferedAmount > maxBufferedBytes) await new Promise((resolve) => setTimeout(resolve, drainPollMs));
+    while (socket.bufferedAmount > maxBufferedBytes) await sleep(drainPollMs);
   }
   if (socket.readyState === WebSocket.OPEN) send(channels.close, Buffer.from([channels.stdin]));
 }

@@ -18,6 +18,7 @@ import {
   ServerReflectionResponseSchema,
 } from '../../gen/grpc/reflection/v1/reflection_pb.ts';
 import { file_trimast_call_v1_call } from '../../gen/trimast/call/v1/call_pb.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { ReflectionIndex, withImports } from '../../lib/grpc/reflection.ts';
 import type { Call } from './call.ts';
 import { contractFiles } from './contract.ts';
@@ -130,7 +131,7 @@ export class StandardServices {
         const status = known ? await this.#status() : Status.SERVICE_UNKNOWN;
         if (status !== told) await call.write(healthOf(status));
         told = status;
-        await new Promise((resolve) => setTimeout(resolve, refreshMs));
+        await sleep(refreshMs);
       }
     } finally {
       this.#watches--;

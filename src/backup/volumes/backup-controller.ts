@@ -13,9 +13,9 @@ import {
   type VolumeBackupPolicy,
   type VolumeTransfer,
 } from '../../api/volume-backups/types.ts';
-import { delay } from '../../client/backoff.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import { runWorkers, WorkQueue } from '../../client/work-queue.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { planBackups } from './backup-plan.ts';
 import { runBackup, runMaintenance, runVerification, statusPatcher } from './backup-runs.ts';
 import { orMissing, type VolumeBackupContext } from './context.ts';
@@ -76,7 +76,7 @@ export async function runBackupController(context: VolumeBackupContext): Promise
     void run
       .catch(async (error: unknown) => {
         if (!signal.aborted) logger.warn({ error: String(error) }, 'cannot record the status of a volume backup job');
-        await delay(clock, retryMs, signal);
+        await sleep(retryMs, { clock, signal });
       })
       .then(() => {
         ended();

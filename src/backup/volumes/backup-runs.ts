@@ -6,8 +6,8 @@ import type { Node, PersistentVolume, Pod } from '../../api/generated/types/core
 import { resources, type TypedObject } from '../../api/types.ts';
 import { backupResources, type VolumeBackup, type VolumeBackupPolicy } from '../../api/volume-backups/types.ts';
 import { claimClass } from '../../api/volume-binding/facts.ts';
-import { delay } from '../../client/backoff.ts';
 import { keyOf } from '../../client/object-cache.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { backupInputOf } from './backup-input.ts';
 import type { Maintenance, Start } from './backup-plan.ts';
 import { claimObjectsOf } from './claim-objects.ts';
@@ -155,7 +155,7 @@ async function follow<T extends JobType>(
     signal.throwIfAborted();
     const answer = await call<T>(node, id, request).catch(async (error: unknown) => {
       if (clock.monotonicMs() - heardMs > unreachableMs) throw error;
-      await delay(clock, callAgainMs, signal);
+      await sleep(callAgainMs, { clock, signal });
       // Rebuilds the request, because a restarted agent starts the job again and the pods may have changed.
       request = await job();
       return undefined;

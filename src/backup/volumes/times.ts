@@ -1,5 +1,6 @@
 /** Time arithmetic of the backup and maintenance plans. Pure. */
-import { backoffMs } from '../../client/backoff.ts';
+
+import { backoffMs } from '../../lib/async/backoff.ts';
 import { isFromFuture } from '../../lib/clock.ts';
 
 export const hourMs = 3_600_000;

@@ -5,6 +5,7 @@
  */
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 
 export interface Change {
   readonly resource: string;
@@ -87,7 +88,7 @@ export class ObjectLog {
         if (versionsOf(items) === versionsOf([...present.values()])) break;
         if (performance.now() > deadlineMs)
           throw new Error(`the watches did not deliver all changes of ${resource.resource}`);
-        await new Promise((resolve) => setTimeout(resolve, pauseMs));
+        await sleep(pauseMs);
       }
     }
     const changes = this.#changes.sort((a, b) => a.revision - b.revision);
@@ -114,7 +115,7 @@ export class ObjectLog {
         if (signal.aborted) return;
         if (!(error instanceof Error)) throw error;
       }
-      await new Promise((resolve) => setTimeout(resolve, redialMs));
+      await sleep(redialMs);
     }
   }
 

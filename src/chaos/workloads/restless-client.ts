@@ -8,6 +8,7 @@ import type { Pod, PodSpec } from '../../api/generated/types/core-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Prng } from '../../lib/prng.ts';
 import { controllerOf, isActive } from './judge.ts';
 import type { ObjectLog } from './object-log.ts';
@@ -52,7 +53,7 @@ export class RestlessClient {
       pending.add(step);
       void step.finally(() => pending.delete(step));
       if (pending.size >= mostPending) await Promise.race(pending);
-      await new Promise((resolve) => setTimeout(resolve, pauseMs * 2 * this.#prng.float()));
+      await sleep(pauseMs * 2 * this.#prng.float());
     }
     await Promise.all(pending);
   }

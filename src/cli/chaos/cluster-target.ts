@@ -1,6 +1,7 @@
 /** A local cluster as a chaos target, with its processes, network namespaces and data directories. */
 import { join } from 'node:path';
 import type { ChaosTarget, DiskFault, FaultKind, Link, LinkShape, MasterState } from '../../chaos/types.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { CliError } from '../cli-error.ts';
 import { findProgram } from '../host/detect-runtime.ts';
 import { lastLines, readable } from '../host/log-tail.ts';
@@ -166,7 +167,7 @@ export class ClusterTarget implements ChaosTarget {
 
   /** A master that hit the disk fault is about to exit. Waits briefly, so that it is not counted as still running. */
   async #settleAfterRepair(master: string): Promise<void> {
-    await new Promise((resolve) => setTimeout(resolve, 300));
+    await sleep(300);
     if (runningProcess(this.#paths.runDir, master)) this.#shouldRun.add(master);
   }
 

@@ -2,8 +2,8 @@
  * The masters of a multi-host cluster as a chaos target. The only available faults are `restart` and `rolling-restart`,
  * and a master is restarted only while all masters are healthy. The operator injects any other fault on the hosts.
  */
-import { setTimeout } from 'node:timers/promises';
 import type { ChaosTarget, FaultKind, MasterState } from '../../chaos/types.ts';
+import { waitUntil } from '../../lib/async/poll.ts';
 import { CliError } from '../cli-error.ts';
 import { MasterQuestions } from '../reach/master-questions.ts';
 import type { Identity, ReachedMaster } from '../reach/reached-cluster.ts';
@@ -76,13 +76,13 @@ export class MachinesTarget implements ChaosTarget {
   }
 
   async #untilWell(what: string, restarted?: Restarted): Promise<void> {
-    const deadlineMs = performance.now() + wellTimeoutMs;
-    for (;;) {
-      const problem = reasonToWait(this.#masters, await this.#questions.askAll(), restarted);
-      if (problem === undefined) return;
-      if (performance.now() > deadlineMs) throw new CliError(`${what}: ${problem}`);
-      await setTimeout(pollMs);
-    }
+    let problem: string | undefined;
+    const isWell = async () => {
+      problem = reasonToWait(this.#masters, await this.#questions.askAll(), restarted);
+      return problem === undefined;
+    };
+    if (!(await waitUntil(isWell, { intervalMs: pollMs, timeoutMs: wellTimeoutMs })))
+      throw new CliError(`${what}: ${problem}`);
   }
 }
 

@@ -3,6 +3,7 @@
  * was off, so that masters reject it. Its pods and data stay, and a running agent loads the new files.
  */
 
+import { waitUntil } from '../../lib/async/poll.ts';
 import { replacePair } from '../../lib/tls/pair-files.ts';
 import { updateAuthorities } from '../../lib/tls/trusted-authorities.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
@@ -49,6 +50,6 @@ export async function enrolNode(config: AgentConfig, master: string, token: stri
   const administrator = isOnMaster ? identityFrom(paths, 'admin') : undefined;
   const answer = await contact.ask<WorkerAnswer>('/trimast/join/worker', request, administrator);
   const pair = { certificatePem: answer.certificate, keyPem: key.keyPem };
-  while (!replacePair(tls, pair)) await new Promise((resolve) => setTimeout(resolve, lockPauseMs));
+  await waitUntil(() => replacePair(tls, pair), { intervalMs: lockPauseMs });
   updateAuthorities(tls.caFile, { trust: answer.authorities, drop: [] });
 }

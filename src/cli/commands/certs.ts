@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { isReason } from '../../api/status.ts';
 import { HttpsTransport } from '../../client/https-transport.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { certificatesPath } from '../../pki/renewal/messages.ts';
 import type { AuthorityOrder, CertificateOverview } from '../../server/certificates/certificate-api.ts';
 import { filesOverview, renderOverview } from '../certs/render-overview.ts';
@@ -120,7 +121,7 @@ async function follow(options: ClusterOptions, wasAllowed = true): Promise<void>
     } catch (error) {
       if (!isAdministrator && isReason(error, 'Forbidden')) throw error;
       tell(`cannot query the masters, retrying: ${describeError(error)}`);
-      await pause();
+      await sleep(pollMs);
       continue;
     }
     const { change, authorities } = overview;
@@ -140,7 +141,7 @@ async function follow(options: ClusterOptions, wasAllowed = true): Promise<void>
       );
       return;
     }
-    await pause();
+    await sleep(pollMs);
   }
 
   function tell(line: string): void {
@@ -154,8 +155,4 @@ const shown = 5;
 function shortList(names: readonly string[]): string {
   const more = names.length > shown ? ` and ${names.length - shown} more` : '';
   return names.slice(0, shown).join(', ') + more;
-}
-
-function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, pollMs));
 }

@@ -18,6 +18,7 @@ import {
 } from '../../chaos/index.ts';
 import type { ChaosTarget, StoreAccess } from '../../chaos/types.ts';
 import type { ClusterAccess } from '../../client/kubeconfig.ts';
+import { waitUntil } from '../../lib/async/poll.ts';
 import { parseDurationMs } from '../../lib/duration.ts';
 import { type CertificateFiles, PkiDirectory } from '../../pki/pki-directory.ts';
 import { ClusterTarget, shimFaults } from '../chaos/cluster-target.ts';
@@ -221,12 +222,11 @@ async function untilAllServe(target: ChaosTarget): Promise<void> {
 }
 
 async function untilServing(target: ChaosTarget, master: string): Promise<void> {
-  const deadlineMs = performance.now() + servingTimeoutMs;
-  while (performance.now() < deadlineMs) {
+  const serves = async () => {
     const state = await target.state(master);
-    if (state?.role === 'leader' || state?.role === 'follower') return;
-    await new Promise((resolve) => setTimeout(resolve, 30));
-  }
+    return state?.role === 'leader' || state?.role === 'follower';
+  };
+  if (await waitUntil(serves, { intervalMs: 30, timeoutMs: servingTimeoutMs })) return;
   throw new CliError(
     `${master} did not become leader or follower within ${servingTimeoutMs} ms of its start; see "trimast logs ${master}"`,
   );

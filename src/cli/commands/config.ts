@@ -1,8 +1,8 @@
 /** `trimast config get|set|unset`: the settings that the cluster stores for all of its masters. */
 import { readFileSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isReason } from '../../api/status.ts';
 import { HttpsTransport } from '../../client/https-transport.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { decodeText } from '../../lib/config/decode-text.ts';
 import {
   type ChangeAnswer,

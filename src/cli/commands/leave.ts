@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs';
 import { HttpsTransport } from '../../client/https-transport.ts';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { settleOutcome } from '../../lib/async/settle-outcome.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { renameDurablySync } from '../../lib/fs/durable-file.ts';
 import type { AgentConfig } from '../../node-agent/config.ts';
 import { dataPaths } from '../../node-agent/data-paths.ts';
@@ -159,7 +160,7 @@ async function emptyNode(
           ? describeTimeout(answer)
           : `the request to drain the node failed: ${reason}. The node may already be cordoned ("kubectl uncordon" undoes that); try again`,
       );
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
+    await sleep(pollMs);
   }
 }
 

@@ -4,6 +4,7 @@
  * command also waits up to ten seconds for its agent to listen.
  */
 import { connect } from 'node:net';
+import { waitUntil } from '../../lib/async/poll.ts';
 import { CliError } from '../cli-error.ts';
 import { prepareProgram } from '../host/program-command.ts';
 import { checkConfig } from '../local-cluster/components/check-config.ts';
@@ -123,9 +124,7 @@ async function restartOne(
  * the next stops. A timeout is not an error: a slow agent, such as one whose containerd hangs, finishes starting later.
  */
 async function untilServing({ address, ports }: Member): Promise<void> {
-  const deadlineMs = performance.now() + serveTimeoutMs;
-  while (performance.now() < deadlineMs && !(await isListening(address, ports.https!)))
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
+  await waitUntil(() => isListening(address, ports.https!), { intervalMs: pollMs, timeoutMs: serveTimeoutMs });
 }
 
 function isListening(host: string, port: number): Promise<boolean> {
@@ -147,13 +146,12 @@ async function untilCaughtUp(
   paths: ClusterPaths,
   statuses: MasterStatusClient,
 ): Promise<void> {
-  const deadlineMs = performance.now() + caughtUpTimeoutMs;
-  while (performance.now() < deadlineMs) {
+  const isCaughtUp = async () => {
     const status = await statuses.ask(member.name);
     const serves = status && (status.role === 'leader' || (status.role === 'follower' && status.leaderId));
-    if (serves && status.revision >= revision) return;
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
-  }
+    return Boolean(serves && status.revision >= revision);
+  };
+  if (await waitUntil(isCaughtUp, { intervalMs: pollMs, timeoutMs: caughtUpTimeoutMs })) return;
   const cause = `it did not catch up within ${caughtUpTimeoutMs} ms of its restart; no further member was restarted`;
   throw memberFailure(paths, member.name, cause);
 }

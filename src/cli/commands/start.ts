@@ -1,4 +1,6 @@
 /** `trimast start MEMBER`: starts the members that are not running, and waits until each started master responds. */
+
+import { sleep } from '../../lib/async/sleep.ts';
 import { CliError } from '../cli-error.ts';
 import { isAlive } from '../host/processes.ts';
 import { ensureCertificates } from '../local-cluster/components/ensure-certificates.ts';
@@ -47,7 +49,7 @@ async function waitUntilUp(cluster: Cluster, paths: ClusterPaths, one: EnsuredMe
     while (performance.now() < deadlineMs) {
       if (!isAlive(identity)) throw memberFailure(paths, member.name, 'its process has exited');
       if (member.kind === 'master' && (await client.ask(member.name))) return;
-      await new Promise((resolve) => setTimeout(resolve, pollMs));
+      await sleep(pollMs);
     }
   } finally {
     client.close();

@@ -4,6 +4,7 @@
  */
 import { existsSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { sleep } from '../../lib/async/sleep.ts';
 
 const root = '/sys/fs/cgroup';
 const attempts = 100;
@@ -52,7 +53,7 @@ export async function removeCgroups(cgroups: readonly string[]): Promise<void> {
         cause: last,
       });
     // Waits before the next attempt, because a killed process takes a moment to exit and leave its cgroup.
-    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    await sleep(pauseMs);
   }
 }
 

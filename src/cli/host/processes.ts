@@ -1,5 +1,6 @@
 /** Inspects operating system processes. A process is identified by PID and start time, because PIDs are reused. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { waitUntil } from '../../lib/async/poll.ts';
 import { tryProgramSync } from '../../lib/process/run-program.ts';
 
 export interface ProcessIdentity {
@@ -46,12 +47,7 @@ const pollMs = 5;
 
 /** Resolves to whether the process exited within `timeoutMs`. */
 export async function waitForExit(identity: ProcessIdentity, timeoutMs: number): Promise<boolean> {
-  const deadlineMs = performance.now() + timeoutMs;
-  while (isAlive(identity)) {
-    if (performance.now() >= deadlineMs) return false;
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
-  }
-  return true;
+  return waitUntil(() => !isAlive(identity), { intervalMs: pollMs, timeoutMs });
 }
 
 /** Processes whose command line satisfies `matches`. Linux only; empty elsewhere. */

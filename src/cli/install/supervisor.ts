@@ -5,7 +5,8 @@
  */
 import { closeSync, copyFileSync, existsSync, mkdirSync, openSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
+import { nextBackoffMs } from '../../lib/async/backoff.ts';
+import { runPeriodically } from '../../lib/async/run-periodically.ts';
 import { startDaemon } from '../../lib/process/start-program.ts';
 import { runtimeEnvironment } from '../../lib/runtime-tuning/runtime-flags.ts';
 import { CliError } from '../cli-error.ts';
@@ -54,7 +55,7 @@ export async function supervise(
     throw new CliError(`process ${other.pid} already supervises the services of this machine`);
   writePidFile(paths.runDir, supervisorName, inspectProcess(process.pid)!);
   const attempts = new Map<ServiceName, Attempt>();
-  while (!signal.aborted) {
+  await runPeriodically({ intervalMs: lookMs, signal }, async () => {
     for (const service of serviceNames) {
       const running = runningProcess(paths.runDir, service);
       if (!existsSync(configOf(paths, service)) || existsSync(pauseFileOf(paths, service))) {
@@ -62,8 +63,7 @@ export async function supervise(
       } else if (running) keepLogShort(logOf(paths, service));
       else await startWhenDue(paths, service, attempts, report);
     }
-    await setTimeout(lookMs, undefined, { signal }).catch(() => undefined);
-  }
+  });
   for (const service of serviceNames.toReversed()) await endProgram(paths, service);
   removePidFile(paths.runDir, supervisorName);
 }
@@ -78,7 +78,7 @@ async function startWhenDue(
   const last = attempts.get(service);
   if (last && nowMs - last.startedMs < last.pauseMs) return;
   const isSettled = !last || nowMs - last.startedMs > settledMs;
-  const pauseMs = isSettled ? firstPauseMs : Math.min(longestPauseMs, last.pauseMs * 2);
+  const pauseMs = isSettled ? firstPauseMs : nextBackoffMs(last.pauseMs, longestPauseMs);
   if (last) report(`${service} is not running and is being started again; see ${logOf(paths, service)}`);
   attempts.set(service, { startedMs: nowMs, pauseMs });
   try {

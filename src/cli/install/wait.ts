@@ -1,4 +1,6 @@
 /** Polls for a condition, and reports the last reason on a timeout. */
+
+import { poll } from '../../lib/async/poll.ts';
 import { CliError, describeError } from '../cli-error.ts';
 
 const pollMs = 100;
@@ -12,16 +14,17 @@ export async function waitFor<T>(
   timeoutMs: number,
   failure: (reason: string) => string | Promise<string>,
 ): Promise<T> {
-  const deadlineMs = performance.now() + timeoutMs;
-  for (;;) {
-    let reason = 'no status yet';
+  let reason = '';
+  const attempt = async () => {
+    reason = 'no status yet';
     try {
-      const result = await probe();
-      if (result !== undefined) return result;
+      return await probe();
     } catch (error) {
       reason = describeError(error);
+      return undefined;
     }
-    if (performance.now() > deadlineMs) throw new CliError(await failure(reason));
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
-  }
+  };
+  const result = await poll(attempt, { intervalMs: pollMs, timeoutMs });
+  if (result === undefined) throw new CliError(await failure(reason));
+  return result;
 }

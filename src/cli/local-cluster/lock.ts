@@ -4,6 +4,7 @@
  */
 import { linkSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { sleep } from '../../lib/async/sleep.ts';
 import { CliError } from '../cli-error.ts';
 import { inspectProcess, isAlive, type ProcessIdentity } from '../host/processes.ts';
 
@@ -25,7 +26,7 @@ export async function withLock<T>(lockFile: string, action: () => Promise<T>): P
         `waited two minutes, but another trimast command (process ${holder.pid}) is changing this cluster; try again when it has finished`,
       );
     }
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
+    await sleep(pollMs);
   }
   try {
     return await action();

@@ -4,13 +4,13 @@
  * that get 429 are retried.
  */
 import { ApiError, isReason } from '../../api/status.ts';
-import { backoffMs, delay } from '../../client/backoff.ts';
 import { countedClient } from '../../client/counted-client.ts';
 import { HttpClient } from '../../client/http-client.ts';
 import type { ClusterAccess } from '../../client/kubeconfig.ts';
 import type { ApiClient } from '../../client/types.ts';
+import { backoffMs } from '../../lib/async/backoff.ts';
 import { Semaphore } from '../../lib/async/semaphore.ts';
-import { systemClock } from '../../lib/clock.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { ServiceAccountToken } from './service-account-token.ts';
 
@@ -104,7 +104,7 @@ export class LoopClients {
   async close(): Promise<void> {
     this.#isClosed = true;
     const over = new AbortController();
-    await Promise.race([Promise.allSettled(this.#writes), delay(systemClock, drainMs, over.signal)]);
+    await Promise.race([Promise.allSettled(this.#writes), sleep(drainMs, { signal: over.signal })]);
     over.abort();
     for (const client of [this.#root, ...this.#accounts.values()]) client.close();
   }
@@ -128,7 +128,7 @@ export class LoopClients {
         if (isReason(error, 'Forbidden')) this.#warnOnce((error as Error).message);
         if (!isReason(error, 'TooManyRequests') || failures === maxTries || this.#isClosed) throw error;
       }
-      await delay(systemClock, backoffMs(failures, retryBaseMs, retryMaxMs) * (0.5 + Math.random()));
+      await sleep(backoffMs(failures, retryBaseMs, retryMaxMs) * (0.5 + Math.random()));
     }
   }
 

@@ -2,7 +2,7 @@
  * Prepares files as root before a master starts under its account, and checks that the account has the access it needs.
  */
 import { dirname } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
+import { sleep } from '../../lib/async/sleep.ts';
 import { type Account, masterAccountName } from '../../lib/fs/master-account.ts';
 import { describeError } from '../cli-error.ts';
 import { launcher, mainScript } from '../host/program-paths.ts';
@@ -34,7 +34,7 @@ export async function prepareFiles(paths: MachinePaths, needs: MasterNeeds): Pro
   grantCompileCache(paths, account);
   const warning = await Promise.race([
     grantOutputDirectories(paths, needs, account).then(() => undefined, describeError),
-    setTimeout(outputTimeoutMs, 'preparing the directory for backups or the audit log timed out', { ref: false }),
+    sleep(outputTimeoutMs, { ref: false }).then(() => 'preparing the directory for backups or the audit log timed out'),
   ]);
   return { account, warning };
 }

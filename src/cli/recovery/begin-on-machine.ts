@@ -2,6 +2,8 @@
  * The steps that `recover` and `backup restore` share in a multi-host cluster: this host's master starts a new epoch
  * alone, and the command prints how the others rejoin.
  */
+
+import { waitUntil } from '../../lib/async/poll.ts';
 import { beginAlone } from '../../server/offline/begin-alone.ts';
 import type { OfflineState } from '../../server/offline/state-folder.ts';
 import { CliError } from '../cli-error.ts';
@@ -28,14 +30,11 @@ export async function beginOnMachine(
   const self = config.members.find(({ id }) => id === config.memberId)!;
   const questions = new MasterQuestions([self], identity);
   try {
-    const deadlineMs = performance.now() + startTimeoutMs;
-    while ((await questions.ask(self.name))?.role !== 'leader') {
-      if (performance.now() > deadlineMs)
-        throw new CliError(
-          `${self.name} has not become the leader after ${startTimeoutMs / 1000} s: ${questions.failures.get(self.name) ?? 'it responds, but in another role'}. ${await services.lastWords('master')}`,
-        );
-      await new Promise((resolve) => setTimeout(resolve, pollMs));
-    }
+    const isLeader = async () => (await questions.ask(self.name))?.role === 'leader';
+    if (!(await waitUntil(isLeader, { intervalMs: pollMs, timeoutMs: startTimeoutMs })))
+      throw new CliError(
+        `${self.name} has not become the leader after ${startTimeoutMs / 1000} s: ${questions.failures.get(self.name) ?? 'it responds, but in another role'}. ${await services.lastWords('master')}`,
+      );
   } finally {
     questions.close();
   }

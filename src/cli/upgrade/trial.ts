@@ -1,9 +1,9 @@
 /** Starts and finalizes a trial upgrade by writing its record. Each step can be repeated after an interruption. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ApiError } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import { encodeTrial, type TrialRecord, trialObject } from '../../api/upgrade-trial.ts';
 import type { ApiClient } from '../../client/types.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { levels } from '../../server/cluster-version/levels.ts';
 import { readTrial } from '../../server/cluster-version/read-trial.ts';
 import { CliError } from '../cli-error.ts';

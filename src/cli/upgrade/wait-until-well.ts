@@ -1,3 +1,4 @@
+import { sleep } from '../../lib/async/sleep.ts';
 import { CliError } from '../cli-error.ts';
 import type { Progress } from '../progress.ts';
 
@@ -31,6 +32,6 @@ export async function waitUntilWell({ reason, timeoutMs, when, advice }: Waiting
     }
     if (passedMs > silentMs && now !== told) progress.line(`           waiting: ${now}`);
     if (passedMs > silentMs) told = now;
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
+    await sleep(pollMs);
   }
 }

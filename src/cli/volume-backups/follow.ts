@@ -1,9 +1,9 @@
 /** Waits for work that the leader performs. The work continues without the command, and across leader changes. */
-import { setTimeout as delay } from 'node:timers/promises';
 import { ApiError } from '../../api/status.ts';
 import type { GroupVersionResource, TypedObject } from '../../api/types.ts';
 import { backupApiVersion, backupResources, isFinal, type VolumeTransfer } from '../../api/volume-backups/types.ts';
 import type { HttpClient } from '../../client/http-client.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { CliError } from '../cli-error.ts';
 
 const reconnectMs = 500;
@@ -23,7 +23,7 @@ export async function watchUntil<T extends TypedObject>(
   isDone: (objects: readonly T[]) => boolean,
   stop: AbortSignal = new AbortController().signal,
 ): Promise<void> {
-  for (let failures = 0; !stop.aborted; await delay(reconnectMs)) {
+  for (let failures = 0; !stop.aborted; await sleep(reconnectMs)) {
     const end = new AbortController();
     const signal = AbortSignal.any([stop, end.signal, AbortSignal.timeout(watchMs)]);
     try {

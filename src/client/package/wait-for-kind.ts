@@ -1,7 +1,8 @@
 /** Lets an informer start before its CustomResourceDefinition, as an operator that is installed with its CRD does. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ApiError } from '../../api/status.ts';
 import type { GroupVersionResource } from '../../api/types.ts';
+import { backoffMs } from '../../lib/async/backoff.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { isCompatibleWith } from '../../lib/compat-release.ts';
 
 /** The wait is limited, so that a misspelled or optional kind ends in a rejection. Release 8b724f9 has no limit. */
@@ -33,8 +34,9 @@ export async function waitForKind(
       if (!mayAppear || !(remainingMs > 0)) throw error;
       if (attempt === 0)
         onWait(`informer: waiting for ${resource}.${group}/${version}, which the cluster does not serve`);
-      const pauseMs = Math.min(firstPauseMs * 2 ** attempt, maxPauseMs, remainingMs);
-      await sleep(pauseMs, undefined, { signal }).catch(() => signal.throwIfAborted());
+      const pauseMs = Math.min(backoffMs(attempt, firstPauseMs, maxPauseMs), remainingMs);
+      await sleep(pauseMs, { signal });
+      signal.throwIfAborted();
     }
   }
 }

@@ -3,7 +3,7 @@
  * backs off and is then tried last, so pending pods get machines from other groups meanwhile. Pure.
  */
 import type { Node } from '../../api/generated/types/core-v1.ts';
-import { backoffMs } from '../../client/backoff.ts';
+import { backoffMs } from '../../lib/async/backoff.ts';
 import type { NodeGroup } from '../provider.ts';
 import { joinedOf, joinMs } from './machines.ts';
 import type { KnownGroup } from './plan.ts';

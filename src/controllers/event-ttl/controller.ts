@@ -7,8 +7,8 @@
 import type { Event } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
-import { delay } from '../../client/backoff.ts';
 import type { ObjectVersion } from '../../client/types.ts';
+import { runPeriodically } from '../../lib/async/run-periodically.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import type { Runnable } from '../runtime/control-loop.ts';
 import { type ReleasedContext, ReleasedController } from '../runtime/released-classes.ts';
@@ -33,13 +33,11 @@ export function eventTtlController(
   return { run, sweep };
 
   async function run(): Promise<void> {
-    while (!signal.aborted) {
-      await delay(clock, sweepIntervalMs, signal);
-      if (signal.aborted) return;
+    await runPeriodically({ intervalMs: sweepIntervalMs, clock, signal, waitsFirst: true }, async () => {
       await sweep().catch((error: unknown) => {
         if (!signal.aborted) logger.warn({ error: String(error) }, 'cannot delete expired events; will retry');
       });
-    }
+    });
   }
 
   async function sweep(): Promise<void> {

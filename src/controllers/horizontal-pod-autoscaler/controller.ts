@@ -10,11 +10,11 @@ import type { HorizontalPodAutoscaler } from '../../api/generated/types/autoscal
 import type { Pod } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { type GroupVersionResource, resources } from '../../api/types.ts';
-import { delay } from '../../client/backoff.ts';
 import type { EventRecorder } from '../../client/events.ts';
 import type { Informer } from '../../client/informer.ts';
 import { keyOf } from '../../client/object-cache.ts';
 import type { LoopGuard } from '../../client/object-guard.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { Slices } from '../../lib/async/time-slices.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import type { Runnable } from '../runtime/control-loop.ts';
@@ -122,8 +122,8 @@ export class HorizontalPodAutoscalerController implements Runnable {
       if (isDue) dueMs = clock.monotonicMs() + periodMs;
       await this.#pass((autoscaler) => isDue || keys.has(keyOf(autoscaler)));
       const leftMs = () => Math.max(0, dueMs - clock.monotonicMs());
-      await delay(clock, leftMs(), this.#wake.signal);
-      if (leftMs() > 0) await delay(clock, Math.min(collectMs, leftMs()), signal);
+      await sleep(leftMs(), { clock, signal: this.#wake.signal });
+      if (leftMs() > 0) await sleep(Math.min(collectMs, leftMs()), { clock, signal });
     }
   }
 

@@ -4,7 +4,7 @@
  */
 import type { Job } from '../../api/generated/types/batch-v1.ts';
 import type { Pod } from '../../api/generated/types/core-v1.ts';
-import { backoffMs } from '../../client/backoff.ts';
+import { backoffMs } from '../../lib/async/backoff.ts';
 import { isDeleting } from '../shared/owners.ts';
 import { endedAtMs } from './pods.ts';
 

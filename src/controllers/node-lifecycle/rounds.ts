@@ -1,5 +1,6 @@
 /** Polls all masters for node heartbeats in rounds. Concurrent callers share one round. */
-import { delay } from '../../client/backoff.ts';
+
+import { runPeriodically } from '../../lib/async/run-periodically.ts';
 import type { ControllerContext } from '../runtime/context.ts';
 import type { Liveness } from './liveness.ts';
 
@@ -50,7 +51,7 @@ export class Rounds {
   async run(): Promise<void> {
     const { clock, logger, signal } = this.#context;
     const roundMs = Math.min(maxRoundMs, Math.max(minRoundMs, this.#options.graceMs / perGrace));
-    while (!signal.aborted) {
+    await runPeriodically({ intervalMs: roundMs, clock, signal }, async () => {
       try {
         await this.#join();
       } catch (error) {
@@ -59,8 +60,7 @@ export class Rounds {
           'cannot query node heartbeats; no further node is marked as lost until a retry succeeds',
         );
       }
-      await delay(clock, roundMs, signal);
-    }
+    });
   }
 
   /**

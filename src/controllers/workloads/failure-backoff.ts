@@ -2,7 +2,7 @@
  * Per-key exponential backoff for repeated failures. Keys that have not failed for a while are dropped. A new leader
  * starts with no history.
  */
-import { backoffMs } from '../../client/backoff.ts';
+import { backoffMs } from '../../lib/async/backoff.ts';
 
 interface Failure {
   readonly count: number;

@@ -4,7 +4,7 @@
  * new leader computes the same value. Pure.
  */
 import type { Pod } from '../../api/generated/types/core-v1.ts';
-import { backoffMs } from '../../client/backoff.ts';
+import { backoffMs } from '../../lib/async/backoff.ts';
 
 const baseMs = 1_000;
 const maxMs = 5 * 60_000;

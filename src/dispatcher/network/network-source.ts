@@ -7,9 +7,9 @@ import type { Namespace, Node, Pod, Service } from '../../api/generated/types/co
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import type { NetworkPolicy } from '../../api/generated/types/networking-v1.ts';
 import { type GroupVersionResource, resources, type TypedObject } from '../../api/types.ts';
-import { delay } from '../../client/backoff.ts';
 import { Informer } from '../../client/informer.ts';
 import type { ApiClient } from '../../client/types.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { podDigest } from '../../network/pod-digest.ts';
@@ -108,7 +108,7 @@ export class NetworkSource {
   /** Resolves once every resource is in memory. */
   async ready(signal: AbortSignal): Promise<void> {
     await Promise.all([...this.#informers.values()].map((informer) => informer.synced));
-    while (this.revision === 0 && !signal.aborted) await delay(this.#options.clock, pollMs, signal);
+    while (this.revision === 0 && !signal.aborted) await sleep(pollMs, { clock: this.#options.clock, signal });
   }
 
   nodes(): readonly Node[] {

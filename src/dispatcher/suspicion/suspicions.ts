@@ -3,6 +3,8 @@
  * unreachable, this master probes it until the reports stop. Every master receives the same heartbeats and informs its
  * own agents; nothing is written to the store.
  */
+
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { hostAnswers } from '../../lib/net/host-reachable.ts';
@@ -91,7 +93,7 @@ export class Suspicions {
     this.#looking = true;
     while (this.#doubted.size > 0 && !signal.aborted) {
       const known = new Map(nodes().map((node) => [node.name, node]));
-      const pause = new Promise<void>((resolve) => clock.setTimer(suspicionProbeMs, resolve));
+      const pause = sleep(suspicionProbeMs, { clock });
       this.#forgetOld(known);
       await Promise.all(
         [...this.#doubted].map(async ([name, doubted]) => {

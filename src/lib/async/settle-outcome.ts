@@ -1,4 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from './sleep.ts';
 
 /** The default wait, about 9 s, gives the remaining masters time to elect a leader. */
 const defaultWait = { tries: 10, pauseMs: 1_000 };
@@ -20,7 +20,7 @@ export async function settleOutcome(
   } catch (error) {
     for (let left = tries; !(await isDone()); left--) {
       if (left <= 1) throw error;
-      await delay(pauseMs);
+      await sleep(pauseMs);
     }
   }
 }

@@ -1,3 +1,6 @@
+import { nextBackoffMs } from '../async/backoff.ts';
+import { sleep } from '../async/sleep.ts';
+
 export interface RetryPolicy {
   /** The total number of attempts, including the first. */
   readonly attempts: number;
@@ -17,25 +20,15 @@ export interface RetryPolicy {
  */
 export async function retrying<T>(policy: RetryPolicy, run: () => Promise<T>): Promise<T> {
   const { attempts, factor, isPassing, signal } = policy;
-  for (let attempt = 1, pauseMs = policy.firstPauseMs; ; attempt++, pauseMs *= factor) {
+  let pauseMs = policy.firstPauseMs;
+  for (let attempt = 1; ; attempt++) {
     try {
       return await run();
     } catch (error) {
       if (attempt >= attempts || signal?.aborted || !isPassing(error)) throw error;
-      await pause(pauseMs, signal);
+      await sleep(pauseMs, { signal });
+      pauseMs = nextBackoffMs(pauseMs, Number.POSITIVE_INFINITY, factor);
       if (signal?.aborted) throw error;
     }
   }
-}
-
-function pause(pauseMs: number, signal: AbortSignal | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    const end = () => {
-      clearTimeout(timer);
-      signal?.removeEventListener('abort', end);
-      resolve();
-    };
-    const timer = setTimeout(end, pauseMs);
-    signal?.addEventListener('abort', end, { once: true });
-  });
 }

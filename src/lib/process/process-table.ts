@@ -1,6 +1,6 @@
 /** Lists, inspects and kills the processes of this host, using `/proc`. */
 import { readdir, readFile } from 'node:fs/promises';
-import { setTimeout as delay } from 'node:timers/promises';
+import { waitUntil } from '../async/poll.ts';
 
 const lookEveryMs = 20;
 
@@ -49,13 +49,15 @@ export function signalProcess(pid: number, signal: NodeJS.Signals): void {
 /** Kills the processes, and resolves to whether all of them exited in time. */
 export async function endProcesses(pids: readonly number[], withinMs: number): Promise<boolean> {
   for (const pid of pids) signalProcess(pid, 'SIGKILL');
-  const deadlineMs = performance.now() + withinMs;
-  for (const pid of pids)
-    while (await readStatus(pid)) {
-      if (performance.now() > deadlineMs) return false;
-      await delay(lookEveryMs);
+  const left = new Set(pids);
+  const haveExited = async () => {
+    for (const pid of left) {
+      if (await readStatus(pid)) return false;
+      left.delete(pid);
     }
-  return true;
+    return true;
+  };
+  return waitUntil(haveExited, { intervalMs: lookEveryMs, timeoutMs: withinMs });
 }
 
 async function readStatus(pid: number): Promise<Omit<ProcessEntry, 'pid'> | undefined> {

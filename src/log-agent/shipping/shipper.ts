@@ -4,6 +4,7 @@
  * down, at most two batches are in memory; the rest stays in the files.
  */
 import { createHash } from 'node:crypto';
+import { backoffMs } from '../../lib/async/backoff.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { blockBytes, type ContainerLog } from '../files/container-log.ts';
@@ -208,7 +209,7 @@ export class Shipper {
         onOutcome(problem);
         if (details?.again) rest = details.again.flatMap((place) => rest[place] ?? []);
         const askedMs = Math.min(details?.retryAfterMs ?? 0, maxAskedPauseMs);
-        await this.#pause(askedMs > 0 ? askedMs : Math.min(firstRetryMs * 2 ** Math.min(failures, 10), maxRetryMs));
+        await this.#pause(askedMs > 0 ? askedMs : backoffMs(failures, firstRetryMs, maxRetryMs));
         if (signal.aborted || this.#idleTasks.length > 0) return false;
       } finally {
         cancel();

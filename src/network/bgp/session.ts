@@ -6,6 +6,7 @@
 import type { Socket } from 'node:net';
 import type { IpFamily } from '../../api/meta/address-range.ts';
 import { familyOf } from '../../api/meta/address-range.ts';
+import { backoffMs } from '../../lib/async/backoff.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { type BgpPeer, defaultHoldSeconds } from './config.ts';
 import {
@@ -238,7 +239,7 @@ export class BgpSession {
     const { clock, random, onState } = this.#options;
     this.#disconnect();
     if (this.#stopped) return;
-    const pauseMs = Math.min(maxRetryMs, firstRetryMs * 2 ** Math.min(this.#failures++, 10));
+    const pauseMs = backoffMs(this.#failures++, firstRetryMs, maxRetryMs);
     this.#cancelRetry = clock.setTimer(pauseMs * (0.75 + random() / 4), () => this.#connect());
     onState({ isUp: false, problem });
   }

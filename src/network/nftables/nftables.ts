@@ -6,6 +6,8 @@
  * The rules remain when the process exits. The next process replaces each table's contents in one transaction, so the
  * restart leaves no gap.
  */
+
+import { nextBackoffMs } from '../../lib/async/backoff.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { changes, isComplete, replace } from './changes.ts';
@@ -183,7 +185,7 @@ export class Nftables {
       kept.dirty = true;
       kept.error = (error as Error).message;
       kept.waiting = [...waiting, ...kept.waiting];
-      kept.retryMs = again ? 0 : Math.min(lastRetryMs, Math.max(firstRetryMs, kept.retryMs * 2));
+      kept.retryMs = again ? 0 : Math.max(firstRetryMs, nextBackoffMs(kept.retryMs, lastRetryMs));
       kept.notBeforeMs = clock.monotonicMs() + kept.retryMs;
       this.#options.onFailed?.(name);
       logger[again ? 'warn' : 'error'](

@@ -4,7 +4,8 @@
  * connection that reuses the source port. Once the entry is deleted, the next packet follows the current rules.
  * Established connections are not affected.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
+
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { runProgram } from '../../lib/process/run-program.ts';
 
@@ -91,11 +92,11 @@ export class HalfOpenFlows {
   async #cleanUp(): Promise<void> {
     this.#isRunning = true;
     while (this.#isDue) {
-      await sleep(answerMs, undefined, { ref: false });
+      await sleep(answerMs, { ref: false });
       this.#isDue = false;
       const beganMs = performance.now();
       await this.#forget(this.#endpoints(), this.#logger);
-      await sleep(restFactor * (performance.now() - beganMs), undefined, { ref: false });
+      await sleep(restFactor * (performance.now() - beganMs), { ref: false });
     }
     this.#isRunning = false;
   }

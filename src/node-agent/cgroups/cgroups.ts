@@ -5,6 +5,7 @@
 import { mkdir, readdir, readFile, rmdir, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { podRequests } from '../../api/meta/pod-resources.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { type HugePagePool, hugePageLimits } from '../node/huge-pages.ts';
 import { CPU_PERIOD_US, cpuShares, podQos } from '../pod/qos.ts';
 import type { WantedPod } from '../pod/types.ts';
@@ -312,7 +313,7 @@ class Cgroups implements PodCgroups {
         if (code === 'ENOENT') return;
         if (code !== 'EBUSY' || attempt >= REMOVE_TRIES) throw error;
       }
-      await new Promise((resolve) => setTimeout(resolve, REMOVE_PAUSE_MS));
+      await sleep(REMOVE_PAUSE_MS);
     }
   }
 }

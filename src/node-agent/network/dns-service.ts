@@ -10,6 +10,7 @@ import { Forwarder } from '../../dns/forward/forwarder.ts';
 import { Resolver } from '../../dns/resolver.ts';
 import { DnsServer } from '../../dns/server.ts';
 import { ServiceIndex } from '../../dns/service-index.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Nftables } from '../../network/nftables/index.ts';
@@ -128,7 +129,7 @@ export class DnsService {
       ),
     );
     // Waits briefly, so that queries in flight are still served.
-    await new Promise<void>((resolve) => this.#options.clock.setTimer(lastAnswersMs, resolve));
+    await sleep(lastAnswersMs, { clock: this.#options.clock });
     this.#forwarder.close();
     await this.#server.close();
   }

@@ -7,6 +7,7 @@ import type * as grpc from '@grpc/grpc-js';
 import type { TypedObject } from '../../api/types.ts';
 import { Assignment_Action } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
 import { type Encryption, NetworkService, type WatchNetworkResponse } from '../../gen/trimast/network/v1/network_pb.ts';
+import { backoffMs } from '../../lib/async/backoff.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { GrpcClient } from '../../lib/grpc/service.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -262,7 +263,7 @@ export class NetworkFeed {
     if (this.#abort.signal.aborted) return;
     // The timer runs from the loss of the last established stream, so a failed retry does not restart it.
     this.#cancelSuspects ??= clock.setTimer(SUSPECTS_LIFE_MS, () => this.#options.view.setSuspects([]));
-    const wait = Math.min(FIRST_RETRY_MS * 2 ** Math.min(this.#failures++, 10), MAX_RETRY_MS);
+    const wait = backoffMs(this.#failures++, FIRST_RETRY_MS, MAX_RETRY_MS);
     const delayMs = wait * (0.5 + random());
     logger.info(
       { master: address, reason: String(reason), delayMs: Math.round(delayMs) },

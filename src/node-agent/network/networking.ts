@@ -4,6 +4,7 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import type { PortReport } from '../../api/kinds/service/node-load-balancer.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { Prng } from '../../lib/prng.ts';
@@ -298,7 +299,7 @@ async function liveOrTableMissing(live: Promise<void>, nftables: Nftables, clock
   let isLive = false;
   const poll = async () => {
     while (!isLive && (await nftables.isPresent('ip', servicesTable).catch(() => false)))
-      await new Promise<void>((resolve) => clock.setTimer(tableCheckMs, resolve));
+      await sleep(tableCheckMs, { clock });
   };
   await Promise.race([live, poll()]);
   isLive = true;

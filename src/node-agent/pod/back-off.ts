@@ -3,6 +3,8 @@
  * immediate, then the delay is 10 s and doubles up to 5 min. It resets after the container has run for 10 minutes. The
  * restart streak is stored in a container annotation, so it survives an agent restart. Pure.
  */
+
+import { backoffMs } from '../../lib/async/backoff.ts';
 import type { RuntimeContainer } from '../runtime/runtime.ts';
 import { annotationKeys } from './types.ts';
 
@@ -31,7 +33,7 @@ export function nextRestart(
 /** The wait after `streak` restarts in a row. */
 export function restartDelayMs(streak: number): number {
   if (streak === 0) return 0;
-  return Math.min(RESTART_BACK_OFF_MS * 2 ** Math.min(streak - 1, 16), MAX_RESTART_BACK_OFF_MS);
+  return backoffMs(streak - 1, RESTART_BACK_OFF_MS, MAX_RESTART_BACK_OFF_MS);
 }
 
 export function streakOf(container: RuntimeContainer): number {
@@ -41,10 +43,10 @@ export function streakOf(container: RuntimeContainer): number {
 
 /** The wait before an image is pulled again after `failures` failed pulls in a row. */
 export function imageRetryDelayMs(failures: number): number {
-  return Math.min(IMAGE_BACK_OFF_MS * 2 ** Math.min(failures - 1, 16), MAX_RESTART_BACK_OFF_MS);
+  return backoffMs(failures - 1, IMAGE_BACK_OFF_MS, MAX_RESTART_BACK_OFF_MS);
 }
 
 /** The wait before a failed step (sandbox, volumes, creating a container) is tried again. */
 export function retryDelayMs(failures: number): number {
-  return Math.min(RETRY_MS * 2 ** Math.min(failures - 1, 16), MAX_RETRY_MS);
+  return backoffMs(failures - 1, RETRY_MS, MAX_RETRY_MS);
 }

@@ -1,5 +1,6 @@
 /** Starts the containers of one pod, and tracks failed starts and running postStart hooks. */
 import type { Container } from '../../api/generated/types/core-v1.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { withEdits } from '../devices/edits.ts';
 import { runHandler } from '../probes/handlers.ts';
 import { isStatic } from '../static-pods/annotations.ts';
@@ -157,8 +158,7 @@ export class ContainerStarts {
     const hook = container.lifecycle?.postStart ?? {};
     const target = { runtime, containerId, container, podIp: this.#pod.ips[0] ?? '' };
     const { graceMs } = this.#pod;
-    if (hook.sleep)
-      await new Promise<void>((resolve) => void clock.setTimer((hook.sleep?.seconds ?? 0) * 1000, resolve));
+    if (hook.sleep) await sleep((hook.sleep?.seconds ?? 0) * 1000, { clock });
     else {
       const result = await runHandler(hook, target, MAX_POST_START_MS);
       if (!result.ok) {

@@ -2,6 +2,8 @@
  * Tracks the containers of one pod that are being stopped. A stop lasts until the container exits, so it runs
  * concurrently with the worker's loop.
  */
+
+import { sleep } from '../../lib/async/sleep.ts';
 import { retryDelayMs } from './back-off.ts';
 import type { CurrentPod } from './current-pod.ts';
 import type { Stop } from './plan.ts';
@@ -40,7 +42,7 @@ export class ContainerStops {
     } catch (error) {
       logger.warn({ err: error, pod: this.#pod.name, container: name }, 'cannot stop the container, will retry');
       // Waits before the retry; otherwise the loop would spin while the runtime is down.
-      await new Promise<void>((resolve) => void clock.setTimer(retryDelayMs(1), resolve));
+      await sleep(retryDelayMs(1), { clock });
     }
     if (this.#running.get(id) === entry) this.#running.delete(id);
     this.#pod.changed();

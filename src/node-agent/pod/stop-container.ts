@@ -3,6 +3,7 @@
  * when the grace period ends.
  */
 import type { Container } from '../../api/generated/types/core-v1.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { type HandlerTarget, runHandler } from '../probes/handlers.ts';
 
@@ -23,7 +24,7 @@ export async function stopContainer({ target, graceMs, clock, onHookFailure }: S
   let leftMs = graceMs;
   if (container && hook && graceMs > 0) {
     const startedAtMs = clock.monotonicMs();
-    if (hook.sleep) await sleep(clock, Math.min(graceMs, hook.sleep.seconds * 1000));
+    if (hook.sleep) await sleep(Math.min(graceMs, hook.sleep.seconds * 1000), { clock });
     else {
       const result = await withLimit(clock, graceMs, runHandler(hook, { ...target, container }, graceMs));
       if (!result.ok) onHookFailure(result.message);
@@ -31,12 +32,6 @@ export async function stopContainer({ target, graceMs, clock, onHookFailure }: S
     leftMs = Math.max(AFTER_HOOK_GRACE_MS, graceMs - (clock.monotonicMs() - startedAtMs));
   }
   await target.runtime.stopContainer(target.containerId, leftMs);
-}
-
-function sleep(clock: Clock, delayMs: number): Promise<void> {
-  return new Promise((resolve) => {
-    clock.setTimer(delayMs, resolve);
-  });
 }
 
 /** Stops waiting for a hook that exceeds the limit. Killing the container ends the hook. */

@@ -16,6 +16,7 @@ import {
   StatusUpdate_Kind,
   type Welcome,
 } from '../../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
+import { backoffMs, nextBackoffMs } from '../../lib/async/backoff.ts';
 import { Debounce } from '../../lib/async/debounce.ts';
 import { turnQueue } from '../../lib/async/turn-queue.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -523,7 +524,7 @@ export class Session {
         this.#returnLater();
         return;
       }
-      this.#returnMs = Math.min(2 * this.#returnMs, MAX_RETURN_MS);
+      this.#returnMs = nextBackoffMs(this.#returnMs, MAX_RETURN_MS);
       logger.debug({ master: home }, 'reconnecting to the preferred master');
       const stream = this.#stream;
       this.#stream = undefined;
@@ -607,7 +608,7 @@ export class Session {
     if (this.#stopped) return;
     if (isRefusal(reason)) this.#options.onRefused?.(String(reason));
     else if (isClientRefusal(String(reason))) this.#options.onCertificateRefused?.(String(reason));
-    const wait = Math.min(FIRST_RETRY_MS * 2 ** Math.min(this.#failures++, 10), MAX_RETRY_MS);
+    const wait = backoffMs(this.#failures++, FIRST_RETRY_MS, MAX_RETRY_MS);
     const delayMs = Math.max(FIRST_RETRY_MS / 2, wait * (0.5 + random()) - spentMs);
     logger.info({ master: address, reason: String(reason), delayMs: Math.round(delayMs) }, 'session lost');
     this.#cancelRetry = clock.setTimer(delayMs, () => this.#connect());

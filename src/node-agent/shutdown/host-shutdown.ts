@@ -3,7 +3,7 @@
  * the agent before containerd and the network, and waits for it, so the agent can give pods their grace period.
  */
 import { existsSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '../../lib/async/sleep.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { tryProgram } from '../../lib/process/run-program.ts';
@@ -49,7 +49,7 @@ export async function stopPodsOnHostShutdown(options: HostShutdownOptions): Prom
   try {
     options.onShutdown?.();
     const { reported } = (await options.withdraw?.()) ?? {};
-    if (reported && !(await Promise.race([reported.then(() => true), delay(reportTimeoutMs, false)])))
+    if (reported && !(await Promise.race([reported.then(() => true), sleep(reportTimeoutMs).then(() => false)])))
       logger.warn('no master has confirmed that the pods are not ready: stopping them anyway');
     const count = await stopPods({
       runtime,

@@ -4,6 +4,7 @@
  * request, and at most once per {@link DISK_INTERVAL_MS}.
  */
 import { join } from 'node:path';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { PodCgroups } from '../cgroups/cgroups.ts';
 import type { CgroupUsage } from '../cgroups/usage.ts';
@@ -210,7 +211,7 @@ export class StatsCollector {
 
   async #firstSamples(): Promise<void> {
     await this.#take();
-    await new Promise<void>((resolve) => void this.#options.clock.setTimer(FIRST_INTERVAL_MS, resolve));
+    await sleep(FIRST_INTERVAL_MS, { clock: this.#options.clock });
     await this.#take();
     this.#schedule();
   }

@@ -7,10 +7,10 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { setTimeout as delay } from 'node:timers/promises';
 import { ApiError, type Status } from '../../api/status.ts';
 import { Containers } from '../../gen/containerd/services/containers/v1/containers_pb.ts';
 import { Tasks } from '../../gen/containerd/services/tasks/v1/tasks_pb.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { GrpcClient } from '../../lib/grpc/service.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { containerdClient } from '../runtime/containerd-client.ts';
@@ -198,7 +198,7 @@ async function drained(outputs: readonly Output[], ended: Promise<unknown>, sign
     if (bytes === seenBytes && !held) return;
     seenBytes = bytes;
     const idle = new AbortController();
-    await Promise.race([end, delay(outputIdleMs, undefined, { signal: idle.signal }).catch(() => undefined)]);
+    await Promise.race([end, sleep(outputIdleMs, { signal: idle.signal })]);
     idle.abort();
   }
 }

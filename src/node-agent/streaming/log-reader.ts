@@ -13,7 +13,7 @@
 import { type FSWatcher, watch } from 'node:fs';
 import { type FileHandle, open, readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '../../lib/async/sleep.ts';
 import { LogFormatter } from './log-line.ts';
 import type { LogOptions } from './log-options.ts';
 import { findTailOffset } from './log-tail.ts';
@@ -120,7 +120,7 @@ async function openLog(path: string): Promise<FileHandle> {
       return await open(path, 'r');
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || tries >= openTries) throw error;
-      await delay(openPauseMs);
+      await sleep(openPauseMs);
     }
   }
 }

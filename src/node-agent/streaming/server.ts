@@ -26,8 +26,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { setTimeout as delay } from 'node:timers/promises';
 import { ApiError } from '../../api/status.ts';
+import { waitUntil } from '../../lib/async/poll.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import { serverTls } from '../../lib/tls/server-policy.ts';
@@ -241,8 +241,7 @@ export async function startStreamingServer(options: StreamingServerOptions): Pro
       callers.stop();
       await closeServer(server, sockets);
       // Waits before closing the runtime connection, which is needed to kill the commands of the disconnected clients.
-      const deadlineMs = performance.now() + endLimitMs;
-      while (callers.streams > 0 && performance.now() < deadlineMs) await delay(endPollMs);
+      await waitUntil(() => callers.streams <= 0, { intervalMs: endPollMs, timeoutMs: endLimitMs });
       ownBackend?.close();
     },
   };

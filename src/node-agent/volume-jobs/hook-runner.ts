@@ -7,8 +7,8 @@ import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Writable } from 'node:stream';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Hook } from '../../backup/volumes/hooks.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { readKept, writeKept } from '../../lib/fs/state-file.ts';
 import type { PodLookup } from '../pod-lookup.ts';
 import type { CommandExecutor } from '../streaming/exec.ts';
@@ -165,7 +165,7 @@ export class HookRunner {
     if (!(await this.#endProcesses(run))) return false;
     // Also waits for the runtime to report the exit, because some runtimes hide their processes from the host.
     const reported = (this.#endings.get(containerId) ?? Promise.resolve()).then(() => true);
-    if (!(await Promise.race([reported, delay(killedWaitMs, false, { ref: false })]))) return false;
+    if (!(await Promise.race([reported, sleep(killedWaitMs, { ref: false }).then(() => false)]))) return false;
     // Searches again, because the hook may have been starting during the first search.
     if (!(await this.#endProcesses(this.#runs.get(containerId) ?? run))) return false;
     this.#keepRun(containerId, undefined);

@@ -5,11 +5,11 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { setTimeout as delay } from 'node:timers/promises';
 import { ApiError } from '../../api/status.ts';
 import { withoutHookOutput } from '../../backup/volumes/hooks.ts';
 import type { Job } from '../../backup/volumes/jobs.ts';
 import { Semaphore } from '../../lib/async/semaphore.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { ReloadingCertificates } from '../../lib/tls/reloading-certificates.ts';
 import type { Transfers } from '../../storage/local/transfers.ts';
@@ -88,7 +88,7 @@ export class VolumeJobs {
   }
 
   async stop(): Promise<void> {
-    await Promise.race([this.#table.abortAll(), delay(stopLimitMs, undefined, { ref: false })]);
+    await Promise.race([this.#table.abortAll(), sleep(stopLimitMs, { ref: false })]);
     this.#executor?.close();
   }
 

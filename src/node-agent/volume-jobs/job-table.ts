@@ -1,7 +1,7 @@
 /** The jobs that run on this node, by ID. A job outlives the request, and the leader, that started it. */
-import { setTimeout as delay } from 'node:timers/promises';
 import { ApiError } from '../../api/status.ts';
 import type { JobAnswer } from '../../backup/volumes/jobs.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 
 /** The maximum number of jobs that are running, queued, or have a result that was not fetched. */
 const maxJobs = 1_000;
@@ -34,7 +34,7 @@ export class JobTable {
   async follow(id: string, run: (control: JobControl) => Promise<object>, left: AbortSignal): Promise<JobAnswer> {
     const entry = this.#jobs.get(id) ?? this.#start(id, run);
     const waiting = new AbortController();
-    await Promise.race([entry.ended, delay(this.#waitMs, undefined, waiting).catch(() => undefined)]);
+    await Promise.race([entry.ended, sleep(this.#waitMs, { signal: waiting.signal })]);
     waiting.abort();
     if (entry.answer.state !== 'running' && !left.aborted && this.#jobs.get(id) === entry) this.#jobs.delete(id);
     return entry.answer;

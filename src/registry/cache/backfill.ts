@@ -2,6 +2,8 @@
  * Completes cached images in the background. Nodes request only the layers that they lack, so without this the cache
  * could not serve the whole image while the upstream registry is down.
  */
+
+import { backoffMs } from '../../lib/async/backoff.ts';
 import { Semaphore } from '../../lib/async/semaphore.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -45,7 +47,7 @@ export class Backfill {
         });
     this.#pending.set(
       image,
-      clock.setTimer(delayMs * 2 ** (attempt - 1), () => void run()),
+      clock.setTimer(backoffMs(attempt - 1, delayMs), () => void run()),
     );
   }
 

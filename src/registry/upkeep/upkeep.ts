@@ -11,6 +11,7 @@ import { type GroupVersionResource, resources, type TypedObject } from '../../ap
 import { EventRecorder } from '../../client/events.ts';
 import type { ApiClient } from '../../client/types.ts';
 import { Semaphore } from '../../lib/async/semaphore.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { pinMs } from '../blobs/blob-folder.ts';
@@ -271,7 +272,7 @@ export class Upkeep {
         if (!signal.aborted)
           logger.debug({ reason: (error as Error).message }, 'registry: a watch failed; restarting it');
       }
-      await new Promise<void>((resolve) => void clock.setTimer(settleMs, resolve));
+      await sleep(settleMs, { clock });
     }
   }
 

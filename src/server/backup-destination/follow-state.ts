@@ -17,8 +17,8 @@ import { bucketOf, isSameBucket } from '../../backup/s3/merge-settings.ts';
 import { orMissing } from '../../backup/volumes/context.ts';
 import { followProblemAnnotation } from '../../backup/volumes/follow-problem.ts';
 import { ownershipProblem } from '../../backup/volumes/ownership.ts';
-import { delay } from '../../client/backoff.ts';
 import type { ApiClient } from '../../client/types.ts';
+import { runPeriodically } from '../../lib/async/run-periodically.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { BackupConfig } from '../config.ts';
@@ -51,7 +51,8 @@ export function stateBucketOf(backup: BackupConfig | undefined): Bucket | undefi
 export function destinationLoop(backup: BackupConfig | undefined, clock: Clock, logger: Logger): LeaderLoop {
   const run = async (client: Client, signal: AbortSignal) => {
     const follower = new StateFollower(client);
-    for (let logged = ''; !signal.aborted; await delay(clock, intervalMs, signal)) {
+    let logged = '';
+    await runPeriodically({ intervalMs, clock, signal }, async () => {
       try {
         await follower.pass(() => stateBucketOf(backup));
         logged = '';
@@ -61,7 +62,7 @@ export function destinationLoop(backup: BackupConfig | undefined, clock: Clock, 
           logger.warn({ reason }, 'cannot synchronize the S3 settings of volume backups with those of state backups');
         logged = reason;
       }
-    }
+    });
   };
   return { name: 'backup-destination', start: ({ client, signal }) => void run(client, signal) };
 }

@@ -5,8 +5,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { delay } from '../../client/backoff.ts';
-import { systemClock } from '../../lib/clock.ts';
+import { runPeriodically } from '../../lib/async/run-periodically.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { type PairFiles, replacePair } from '../../lib/tls/pair-files.ts';
 import { isValidAt } from '../../pki/renewal/due.ts';
@@ -26,15 +25,8 @@ export async function watchValidity(config: Config, logger: Logger, signal: Abor
     reissueInvalid(config, logger).catch((error: unknown) =>
       logger.warn({ reason: String(error) }, "could not check or reissue this master's certificates; retrying"),
     );
-  const repeat = async () => {
-    for (;;) {
-      await delay(systemClock, intervalMs, signal);
-      if (signal.aborted) return;
-      await check();
-    }
-  };
   await check();
-  void repeat();
+  void runPeriodically({ intervalMs, signal, waitsFirst: true }, check);
 }
 
 export async function reissueInvalid(config: Config, logger: Logger): Promise<void> {

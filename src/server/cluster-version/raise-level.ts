@@ -1,5 +1,7 @@
 /** A leader loop that raises the cluster's feature level as soon as every master supports a higher one. */
 import type { LeaderContext } from '../../client/types.ts';
+import { nextBackoffMs } from '../../lib/async/backoff.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 import { commonLevel, knownLevel } from './levels.ts';
@@ -39,7 +41,7 @@ export async function keepRaisingLevel(
       if (!signal.aborted)
         logger.warn({ error: String(error) }, "could not raise the cluster's feature level; retrying");
     }
-    await new Promise((resolve) => setTimeout(resolve, pauseMs).unref());
-    pauseMs = Math.min(longestPauseMs, pauseMs * 2);
+    await sleep(pauseMs, { ref: false });
+    pauseMs = nextBackoffMs(pauseMs, longestPauseMs);
   }
 }

@@ -6,6 +6,7 @@
 
 import * as grpc from '@grpc/grpc-js';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RaftNode } from '../../raft/types.ts';
 import type { MasterConfig } from '../config.ts';
@@ -100,6 +101,6 @@ export async function keepAnnouncing(given: ReleasedAnnounceOptions): Promise<vo
           logger.warn({ reason }, "could not announce this master's addresses to the cluster; retrying");
       }
     }
-    await new Promise((resolve) => setTimeout(resolve, checkMs).unref());
+    await sleep(checkMs, { ref: false });
   }
 }

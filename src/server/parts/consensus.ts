@@ -2,6 +2,7 @@
 
 import { getHeapStatistics } from 'node:v8';
 import { identities } from '../../apiserver/types.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { metrics } from '../../lib/metrics/registry.ts';
 import { startRaftNode } from '../../raft/index.ts';
@@ -183,7 +184,7 @@ async function catchUp(
           "still waiting for the cluster's state: either the transfer is in progress, or no leader can reach this address",
         );
       }
-      await new Promise((resolve) => setTimeout(resolve, catchUpPauseMs));
+      await sleep(catchUpPauseMs);
     }
   }
   return false;

@@ -3,7 +3,7 @@
  * encrypted at rest.
  */
 import { Encryption } from '../../apiserver/encryption/index.ts';
-import { delay } from '../../client/backoff.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { ObjectStore } from '../../store/types.ts';
 import { levels } from '../cluster-version/levels.ts';
@@ -38,7 +38,7 @@ export async function startEncryption(
   // Discarding the log briefly blocks a member's writes, so members do it at staggered times.
   const forgetLog = async (index: number) => {
     const place = raft.members().filter(({ id }) => id < config.memberId).length;
-    await delay(systemClock, place * forgetPauseMs, ending);
+    await sleep(place * forgetPauseMs, { signal: ending });
     await raft.forget(index);
   };
   const encryption = new Encryption({

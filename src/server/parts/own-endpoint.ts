@@ -3,10 +3,10 @@
  * waits so that load balancers and nodes notice.
  */
 import { isIPv6 } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { resources } from '../../api/types.ts';
 import type { ApiClient } from '../../client/types.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { firstServiceAddress } from '../kubernetes-service.ts';
 import { splitAddress } from '../load-config.ts';
@@ -43,7 +43,7 @@ export async function withdrawAsLeader(context: MasterContext, members: Members,
         "could not withdraw the leader's endpoint from the Service default/kubernetes",
       ),
     );
-  await Promise.race([withdrawn, sleep(ownWithdrawalTimeoutMs, undefined, { ref: false })]);
+  await Promise.race([withdrawn, sleep(ownWithdrawalTimeoutMs, { ref: false })]);
 }
 
 export async function awaitClientsMoved(
@@ -56,7 +56,7 @@ export async function awaitClientsMoved(
   let otherLeaderSeenMs = systemClock.monotonicMs();
   const key = { namespace: 'default', name: 'kubernetes' };
   const isWithdrawn = await awaitWithdrawal({
-    address: await Promise.race([ownAddress(context, members), sleep(resolveTimeoutMs, undefined)]),
+    address: await Promise.race([ownAddress(context, members), sleep(resolveTimeoutMs).then(() => undefined)]),
     readSlice: () =>
       client.get<EndpointSlice>(resources.endpointSlices, key, { resourceVersion: '0' }).catch(() => undefined),
     hasOtherLeader() {

@@ -6,11 +6,11 @@ import { randomUUID } from 'node:crypto';
 import type { ConfigMap } from '../../api/generated/types/core-v1.ts';
 import { isReason } from '../../api/status.ts';
 import { type KubernetesObject, resources } from '../../api/types.ts';
-import { delay } from '../../client/backoff.ts';
 import { EventRecorder } from '../../client/events.ts';
 import { Informer } from '../../client/informer.ts';
 import type { ApiClient } from '../../client/types.ts';
 import { gone } from '../../controllers/runtime/gone.ts';
+import { runPeriodically } from '../../lib/async/run-periodically.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { readNotes, removeNote } from './notes.ts';
@@ -117,7 +117,7 @@ export class Quarantine {
     const { clock, logger } = this.#options;
     void this.#informer.run(signal);
     await this.synced;
-    while (!signal.aborted) {
+    await runPeriodically({ intervalMs: reviewMs, clock, signal }, async () => {
       const due = [...this.#entries].filter(([, { retryAtMs }]) => retryAtMs <= clock.monotonicMs());
       await Promise.all(
         due.map(([name, entry]) =>
@@ -129,8 +129,7 @@ export class Quarantine {
           }),
         ),
       );
-      await delay(clock, reviewMs, signal);
-    }
+    });
   }
 
   async #review(name: string, entry: Entry): Promise<void> {

@@ -4,9 +4,9 @@
  * restart.
  */
 import { readFileSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { HttpsTransport } from '../../client/https-transport.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { Activity, decodeSubject, interruptName } from './activity.ts';
 import { Judge, type Sample, sampleMs } from './judge.ts';
 import { removeNote, writeNote } from './notes.ts';

@@ -1,4 +1,6 @@
 /** A master without data polls the others for their current or proposed epoch, and durably adopts it. */
+
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { adoptEpoch, type KnownEpoch } from '../../raft/index.ts';
 import { readEpoch, writeEpoch } from '../cluster/epoch-file.ts';
@@ -37,7 +39,7 @@ export function followEpoch(config: MasterConfig, logger: Logger, onNews: (news:
   };
   const run = async () => {
     // A new cluster normally bootstraps within this first pause.
-    await new Promise((resolve) => setTimeout(resolve, pauseMs).unref());
+    await sleep(pauseMs, { ref: false });
     while (!stopped) {
       const news = await look().catch((error: Error) => {
         logger.warn({ reason: error.message }, "this master could not check or record the cluster's epoch");
@@ -45,7 +47,7 @@ export function followEpoch(config: MasterConfig, logger: Logger, onNews: (news:
       });
       if (stopped) return;
       if (news) return onNews(news);
-      await new Promise((resolve) => setTimeout(resolve, pauseMs).unref());
+      await sleep(pauseMs, { ref: false });
     }
   };
   void run();

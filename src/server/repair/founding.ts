@@ -5,6 +5,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { HttpsTransport } from '../../client/https-transport.ts';
+import { nextBackoffMs } from '../../lib/async/backoff.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { type KnownEpoch, planFounding, type RaftPeer, type Standing } from '../../raft/index.ts';
 import { knownMembers } from '../cluster/member-directory.ts';
@@ -56,8 +58,8 @@ export async function awaitFounding(
         logger.warn({ silent: plan.silent.map(nameOf) }, reason);
         told = reason;
       }
-      await new Promise((resolve) => setTimeout(resolve, pauseMs));
-      pauseMs = plan.silent.length === 0 ? shortPauseMs : Math.min(longestPauseMs, pauseMs * 1.5);
+      await sleep(pauseMs);
+      pauseMs = plan.silent.length === 0 ? shortPauseMs : nextBackoffMs(pauseMs, longestPauseMs, 1.5);
     }
     return undefined;
   } finally {

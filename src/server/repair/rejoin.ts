@@ -1,6 +1,8 @@
 /** A master that must be rebuilt requests readmission from the other masters, until one of them grants it. */
 import * as grpc from '@grpc/grpc-js';
 import { ClusterService } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
+import { nextBackoffMs } from '../../lib/async/backoff.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { clientCredentials, GrpcClient } from '../../lib/grpc/service.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { CopyVerdicts } from '../cluster/copy-verdicts.ts';
@@ -28,7 +30,7 @@ export async function rejoin(
   const credentials = clientCredentials(config.tls);
   const record = toWire({ ...configured(config, config.memberId)!, publicKey: '', signature: '', sequence: 0 });
   const verdicts = new CopyVerdicts();
-  for (let pauseMs = firstPauseMs; !signal.aborted; pauseMs = Math.min(longestPauseMs, pauseMs * 2)) {
+  for (let pauseMs = firstPauseMs; !signal.aborted; pauseMs = nextBackoffMs(pauseMs, longestPauseMs)) {
     const addresses = addressesToAsk(config);
     if (addresses.length === 0) onRefusal('no other master is known: list those of the cluster in "members"');
     for (const address of addresses) {
@@ -49,7 +51,7 @@ export async function rejoin(
         client.close();
       }
     }
-    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    await sleep(pauseMs);
   }
   return false;
 }

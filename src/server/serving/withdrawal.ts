@@ -3,8 +3,8 @@
  */
 import type { EndpointSlice } from '../../api/generated/types/discovery-v1.ts';
 import { resources } from '../../api/types.ts';
-import { delay } from '../../client/backoff.ts';
 import type { ApiClient } from '../../client/types.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Clock } from '../../lib/clock.ts';
 
 /** The longest wait for the withdrawal. A leader of an earlier version never withdraws an endpoint. */
@@ -44,15 +44,14 @@ export async function withdrawEndpoint(client: ApiClient, address: string | unde
  */
 export async function awaitWithdrawal(options: WithdrawalOptions): Promise<boolean> {
   const { address, readSlice, hasOtherLeader, clock } = options;
-  const never = new AbortController().signal;
   const deadlineMs = clock.monotonicMs() + withdrawalTimeoutMs;
   for (;;) {
     const own = (await readSlice())?.endpoints?.find(({ addresses }) => addresses[0] === address);
     if (!own) return true;
     if (own.conditions?.ready === false) break;
     if (!hasOtherLeader() || clock.monotonicMs() >= deadlineMs) return false;
-    await delay(clock, pollMs, never);
+    await sleep(pollMs, { clock });
   }
-  await delay(clock, propagationMs, never);
+  await sleep(propagationMs, { clock });
   return true;
 }

@@ -5,10 +5,10 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { openTarget } from '../../backup/index.ts';
 import { parseCredentials, resolveS3Settings } from '../../backup/s3/credentials.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { rangeContains, rangesOverlap } from '../../network/range.ts';
 import type { BackupConfig, MasterConfig } from '../config.ts';
 import { authoritiesKey, credentialsKey } from './keys.ts';
@@ -72,7 +72,7 @@ async function destinationProblem(backup: BackupConfig, request: CheckRequest): 
     await target.remove(name);
   };
   const timeout = async () => {
-    await sleep(probeTimeoutMs, undefined, { ref: false });
+    await sleep(probeTimeoutMs, { ref: false });
     throw new Error(`no answer within ${probeTimeoutMs / 1000} s`);
   };
   return Promise.race([probe(), timeout()]).then(

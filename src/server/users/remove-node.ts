@@ -1,5 +1,4 @@
 /** Removes a node that cannot run `trimast leave`, because it is dead or no longer under the operator's control. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Node } from '../../api/generated/types/core-v1.ts';
 import { ApiError, isReason } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
@@ -7,6 +6,7 @@ import type { Revocations } from '../../apiserver/authentication/revocations.ts'
 import { closeAfterMs } from '../../apiserver/gate/index.ts';
 import { identities } from '../../apiserver/types.ts';
 import type { ApiClient } from '../../client/types.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 
 const maxNameLength = 253;
 

@@ -1,7 +1,7 @@
 /** Implements the {@link CopySteps} of an image copy on real files, and helpers for copying an unmounted image. */
 import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { CopySteps } from './bounded-copy.ts';
 import { run, runToEnd } from './commands.ts';
 import { whileFrozen } from './freeze.ts';
@@ -62,7 +62,7 @@ export async function canReflink(image: string, directory: string): Promise<bool
 export async function whileUnchanged<T>(image: string, read: () => Promise<T>): Promise<T> {
   const modifiedNs = async () => (await stat(image, { bigint: true })).mtimeNs;
   const before = await modifiedNs();
-  await delay(tickMs);
+  await sleep(tickMs);
   const result = await read();
   if ((await modifiedNs()) !== before)
     throw new Error('the copy is invalid: the volume was written while it was being copied');

@@ -1,7 +1,7 @@
 /** Finds, attaches, resizes and detaches the loop devices of an image, and finds their mounts. */
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, dirname, join, sep } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
+import { sleep } from '../../lib/async/sleep.ts';
 import { type MountPoint, readMounts } from '../../lib/fs/mountinfo.ts';
 import { run } from './commands.ts';
 
@@ -49,7 +49,7 @@ export async function loopDevicesOf(image: string): Promise<LoopDevice[]> {
 export async function isDetached(image: string): Promise<boolean> {
   for (let tries = 0; tries < detachWait.tries; tries++) {
     if ((await loopDevicesOf(image)).length === 0) return true;
-    await setTimeout(detachWait.pauseMs);
+    await sleep(detachWait.pauseMs);
   }
   return false;
 }

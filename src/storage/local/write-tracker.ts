@@ -7,7 +7,7 @@ import { closeSync, constants, existsSync, openSync, readSync } from 'node:fs';
 import { mkdir, mkdtemp, rmdir, stat, writeFile } from 'node:fs/promises';
 import { cpus, tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '../../lib/async/sleep.ts';
 import { type ByteRange, ChangedChunks } from './changed-chunks.ts';
 import { run } from './commands.ts';
 import { type MountedVolume, writtenSectors } from './loop-devices.ts';
@@ -85,7 +85,7 @@ export async function removeTrace(image: string): Promise<void> {
       return await rmdir(await instanceOf(image));
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EBUSY') return;
-      await delay(removal.pauseMs);
+      await sleep(removal.pauseMs);
     }
   }
 }

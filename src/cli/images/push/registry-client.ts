@@ -8,9 +8,10 @@ import { type Agent, request } from 'node:https';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterAccess } from '../../../client/kubeconfig.ts';
 import { agentFor } from '../../../client/proxy-agent.ts';
+import { backoffMs } from '../../../lib/async/backoff.ts';
+import { sleep } from '../../../lib/async/sleep.ts';
 import { CliError } from '../../cli-error.ts';
 
 /**
@@ -121,7 +122,7 @@ export class RegistryClient {
       } catch (cause) {
         if (!(cause instanceof TransientError)) throw cause;
         if (++tries === maxTries) throw new CliError(`${what} could not be pushed: ${cause.message}`, { cause });
-        await delay(Math.min(maxPauseMs, firstPauseMs * 2 ** tries));
+        await sleep(backoffMs(tries, firstPauseMs, maxPauseMs));
       }
     }
   }

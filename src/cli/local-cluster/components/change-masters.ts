@@ -4,6 +4,8 @@
  */
 import { existsSync } from 'node:fs';
 import { type Member as ClusterMember, Member_Role } from '../../../gen/trimast/cluster/v1/cluster_pb.ts';
+import { waitUntil } from '../../../lib/async/poll.ts';
+import { sleep } from '../../../lib/async/sleep.ts';
 import { writeRebuild } from '../../../server/repair/data-folder.ts';
 import { CliError } from '../../cli-error.ts';
 import type { Progress } from '../../progress.ts';
@@ -55,7 +57,7 @@ export async function addMaster(
       if (!options.replaces || !/not complete within|DEADLINE/.test(error.message)) throw error;
     });
     if (options.replaces) {
-      await Promise.race([asked, new Promise((resolve) => setTimeout(resolve, 1_000))]);
+      await Promise.race([asked, sleep(1_000)]);
       asked.catch(() => undefined);
     } else await asked;
   } catch (error) {
@@ -125,15 +127,14 @@ async function waitForVoter(
   master: Member,
   replaces: Member | undefined,
 ): Promise<void> {
-  const deadlineMs = performance.now() + promotionTimeoutMs;
   let found: ClusterMember | undefined;
-  while (performance.now() < deadlineMs) {
+  const isPromoted = async () => {
     const { members } = await listMembers(cluster, paths);
     found = members.find(({ record }) => record?.id === BigInt(master.memberId!));
     const old = replaces && members.find(({ record }) => record?.id === BigInt(replaces.memberId!));
-    if (found?.role === Member_Role.VOTER && !old) return;
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
-  }
+    return found?.role === Member_Role.VOTER && !old;
+  };
+  if (await waitUntil(isPromoted, { intervalMs: pollMs, timeoutMs: promotionTimeoutMs })) return;
   throw new CliError(
     `${master.name} ${found ? 'is still a learner' : 'is not a member'} after ${promotionTimeoutMs / 1000} s; it keeps trying: ` +
       `see "trimast member list" and "trimast logs ${master.name}"`,

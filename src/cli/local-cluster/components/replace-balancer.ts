@@ -2,7 +2,8 @@
  * Restarts the load balancer while it serves clients: the new process loads, then stops the old one and takes its
  * address. The old process may be of any version. If the new one fails before that, the old one keeps running.
  */
-import { setTimeout } from 'node:timers/promises';
+
+import { sleep } from '../../../lib/async/sleep.ts';
 import { runningProcess, writePidFile } from '../../host/pid-file.ts';
 import { predecessorIs } from '../../host/predecessor.ts';
 import { isAlive, signalProcess } from '../../host/processes.ts';
@@ -34,6 +35,6 @@ export async function replaceBalancer(cluster: Cluster, member: Member, paths: C
       const reason = hasFailed ? 'has exited' : `has not taken over within ${timeoutMs} ms`;
       throw memberFailure(paths, member.name, `its new process ${reason}; the old process keeps running`);
     }
-    await setTimeout(pollMs);
+    await sleep(pollMs);
   }
 }

@@ -4,6 +4,7 @@
  */
 import { HttpsTransport } from '../../../client/https-transport.ts';
 import { loadKubeconfig } from '../../../client/kubeconfig.ts';
+import { sleep } from '../../../lib/async/sleep.ts';
 import { type CliError, describeError } from '../../cli-error.ts';
 import { isAlive } from '../../host/processes.ts';
 import { acceptsConnections } from '../../host/unix-socket.ts';
@@ -47,7 +48,7 @@ async function poll<T>(
     if (progress() !== reached) deadlineMs = nowMs + timeoutMs;
     else if (nowMs > deadlineMs) throw onTimeout();
     reached = progress();
-    await new Promise((resolve) => setTimeout(resolve, Math.max(pollMs, restFactor * (nowMs - askedMs))));
+    await sleep(Math.max(pollMs, restFactor * (nowMs - askedMs)));
   }
 }
 

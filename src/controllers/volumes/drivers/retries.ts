@@ -1,4 +1,6 @@
 /** Per-key exponential backoff for failed or unfinished driver work, which limits driver load and repeated events. */
+
+import { backoffMs } from '../../../lib/async/backoff.ts';
 import type { Clock } from '../../../lib/clock.ts';
 
 const firstMs = 1_000;
@@ -22,7 +24,7 @@ export class Retries {
   /** Records a failure and returns the backoff, which doubles each time up to `mostMs`. */
   failed(key: string, mostMs = maxMs): number {
     const failures = (this.#failed.get(key)?.failures ?? 0) + 1;
-    const waitMs = Math.min(firstMs * 2 ** Math.min(failures - 1, 16), mostMs);
+    const waitMs = backoffMs(failures - 1, firstMs, mostMs);
     const nowMs = this.#clock.monotonicMs();
     this.#failed.set(key, { failures, atMs: nowMs + waitMs });
     if (this.#failed.size > manyKeys)

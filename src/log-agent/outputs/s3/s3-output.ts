@@ -7,9 +7,9 @@
  * The name consists of the date and hour, the node, the time of the first event, and a hash.
  */
 import { createHash } from 'node:crypto';
-import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
+import { sleep } from '../../../lib/async/sleep.ts';
 import { bodyOf, OutgoingClient } from '../../../lib/outgoing/index.ts';
 import { encodePath, sha256Hex, signRequest } from '../../../lib/s3/sign.ts';
 import type { LogRecord } from '../../record.ts';
@@ -63,7 +63,10 @@ export class S3Output implements LogOutput {
     try {
       const lines = this.#events.lines(records);
       const waitMs = this.#lastMs + this.#pauseMs - performance.now();
-      if (isWhole && lines.length < largeBytes && waitMs > 0) await setTimeout(waitMs, undefined, { signal });
+      if (isWhole && lines.length < largeBytes && waitMs > 0) {
+        await sleep(waitMs, { signal });
+        signal.throwIfAborted();
+      }
       const answer = await this.#put(key, await compress(lines), signal);
       const reply = excerptOf(await bodyOf(answer, maxAnswerBytes));
       // Require an empty body, as PutObject sends. A 200 response with a body comes from another server, such as a

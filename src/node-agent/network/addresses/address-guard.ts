@@ -4,6 +4,8 @@
  * another host use its address queries other nodes, and if necessary the masters, for a newer assignment. Link traffic
  * alone proves nothing, because any host can forge it.
  */
+
+import { sleep } from '../../../lib/async/sleep.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { AddressBook } from '../../../network/addresses/address-book.ts';
@@ -221,7 +223,7 @@ export class AddressGuard {
   async #settle(): Promise<void> {
     const { clock, book, view, nodeName } = this.#options;
     this.#isSettling = true;
-    await pause(clock, settleMs);
+    await sleep(settleMs, { clock });
     const isKnown = [...this.#disputed].some((address) => book.isHeld(address)) && (await this.#queryNodesAndMasters());
     this.#isSettling = false;
     const isAlone = [...view.nodes.keys()].every((name) => name === nodeName);
@@ -245,7 +247,7 @@ export class AddressGuard {
     // Checks all held addresses, because a host that uses one of them may use others too.
     const answers = await this.#queryNodes(book.held(), cancelMasters);
     while (answers === 0 && this.#masterUpdates === wordsBefore && clock.monotonicMs() < untilMs)
-      await pause(clock, pollMs);
+      await sleep(pollMs, { clock });
     return answers > 0 || this.#masterUpdates > wordsBefore;
   }
 
@@ -354,8 +356,4 @@ export class AddressGuard {
 
 function newestOf(book: AddressBook, addresses: Iterable<string>): Claim[] {
   return [...addresses].flatMap((address) => book.newest(address) ?? []);
-}
-
-function pause(clock: Clock, ms: number): Promise<void> {
-  return new Promise((resolve) => clock.setTimer(ms, resolve));
 }

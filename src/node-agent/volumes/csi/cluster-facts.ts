@@ -9,6 +9,7 @@ import { isReason } from '../../../api/status.ts';
 import { resources } from '../../../api/types.ts';
 import { attachmentName } from '../../../api/volume-binding/attachment.ts';
 import { grown, isNodeToGrow } from '../../../api/volume-binding/growth.ts';
+import { sleep } from '../../../lib/async/sleep.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { WantedPod } from '../../pod/types.ts';
 import type { NodeApi } from '../../session/node-api.ts';
@@ -81,7 +82,7 @@ export class ClusterFacts {
         throw new Error(`volume "${volume}" cannot be attached to this node: ${status.attachError.message}`);
       if (this.#clock.monotonicMs() > deadlineMs)
         throw new Error(`volume "${volume}" is not attached to this node yet`);
-      await new Promise<void>((resolve) => this.#clock.setTimer(ATTACH_LOOK_MS, resolve));
+      await sleep(ATTACH_LOOK_MS, { clock: this.#clock });
     }
   }
 

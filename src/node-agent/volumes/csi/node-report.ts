@@ -6,6 +6,7 @@ import type { Node } from '../../../api/generated/types/core-v1.ts';
 import type { CSINode } from '../../../api/generated/types/storage-v1.ts';
 import { isReason } from '../../../api/status.ts';
 import { resources } from '../../../api/types.ts';
+import { backoffMs } from '../../../lib/async/backoff.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { NodeApi } from '../../session/node-api.ts';
@@ -61,7 +62,7 @@ export class NodeReport {
         this.#failures = 0;
       } catch (error) {
         logger.debug({ err: error }, 'cannot report the CSI drivers, will retry');
-        nextMs = Math.min(FIRST_RETRY_MS * 2 ** Math.min(this.#failures++, 16), MAX_RETRY_MS);
+        nextMs = backoffMs(this.#failures++, FIRST_RETRY_MS, MAX_RETRY_MS);
       }
     }
     this.#writing = false;

@@ -5,6 +5,7 @@
 import type { PodCertificateRequestStatus } from '../../../api/generated/types/certificates-v1.ts';
 import type { PodCertificateProjection } from '../../../api/generated/types/core-v1.ts';
 import { isReason } from '../../../api/status.ts';
+import { backoffMs } from '../../../lib/async/backoff.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { retryDelayMs } from '../../pod/back-off.ts';
 import { answerOf } from './certificate-request.ts';
@@ -154,7 +155,7 @@ export class PodCertificate {
       await this.#save({ current: this.#state.current });
       const verb = answer.outcome.toLowerCase();
       this.#problem = `signer "${source.signerName}" ${verb} PodCertificateRequest ${key.requestName}: ${answer.message}`;
-      this.#rest(Math.min(MIN_REQUEST_INTERVAL_MS * 2 ** this.#refusals++, MAX_REQUEST_INTERVAL_MS));
+      this.#rest(backoffMs(this.#refusals++, MIN_REQUEST_INTERVAL_MS, MAX_REQUEST_INTERVAL_MS));
       warn(answer.outcome, this.#problem);
     }
     this.#firstOutcome.resolve();
