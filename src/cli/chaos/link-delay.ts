@@ -4,7 +4,8 @@
  * touches the bridge: a bridge changes its MAC address with its ports, which cuts hosts off until their ARP entries
  * expire.
  */
-import { spawn } from 'node:child_process';
+
+import { startProgram } from '../../lib/process/start-program.ts';
 import { CliError } from '../cli-error.ts';
 import { run, tryRun } from '../host/run.ts';
 import { buildTool } from './native-tool.ts';
@@ -72,22 +73,22 @@ async function startRelay(options: LinkDelayOptions): Promise<() => Promise<void
   const program = await buildTool('relay', typeof toolDir === 'string' ? toolDir : await toolDir());
   const args = [`--net=${namespacePath}`, program, tap, device, ...numbers];
   // Detached, so that Ctrl-C does not stop it while frames are still redirected to it.
-  const relay = spawn('nsenter', args, { detached: true });
-  const closed = new Promise((resolve) => relay.once('close', resolve));
+  const timeoutMs = { none: 'the relay runs until its input is closed' };
+  const { child: relay, exited } = startProgram('nsenter', args, { timeoutMs, hasOwnGroup: true, stdio: 'pipe' });
   let stderr = '';
-  relay.stderr.on('data', (chunk) => {
+  relay.stderr!.on('data', (chunk) => {
     stderr += chunk;
   });
   await new Promise((resolve, reject) => {
-    relay.stdout.once('data', resolve);
+    relay.stdout!.once('data', resolve);
     relay.once('error', reject);
     relay.once('close', () =>
       reject(new CliError(`cannot add a delay to ${device} in ${namespacePath}: ${stderr.trim()}`)),
     );
   });
   return async () => {
-    relay.stdin.destroy();
-    await closed;
+    relay.stdin!.destroy();
+    await exited;
   };
 }
 
