@@ -1,5 +1,6 @@
 /** Helpers for CIDR strings. Pure, apart from a cache of parsed ranges. */
-import { BlockList, isIP, isIPv4, isIPv6 } from 'node:net';
+import { BlockList, isIPv6 } from 'node:net';
+import { parseLooseCidr } from '../lib/net/ip-address.ts';
 
 const parsed = new Map<string, BlockList | undefined>();
 const maxParsed = 20_000;
@@ -16,10 +17,10 @@ export function rangeContains(range: string, address: string): boolean {
 }
 
 function blockList(range: string): BlockList | undefined {
-  const [base = '', length = ''] = range.split('/');
-  if (isIP(base) === 0 || !/^\d{1,3}$/.test(length) || Number(length) > (isIPv4(base) ? 32 : 128)) return undefined;
+  const cidr = parseLooseCidr(range);
+  if (!cidr) return undefined;
   const list = new BlockList();
-  list.addSubnet(base, Number(length), isIPv4(base) ? 'ipv4' : 'ipv6');
+  list.addSubnet(cidr.address, cidr.bits, `ipv${cidr.family}`);
   return list;
 }
 

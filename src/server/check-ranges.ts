@@ -2,7 +2,8 @@
  * Validates the CIDR ranges in a master's configuration. They must be well formed, must not overlap or contain a
  * master's address, and the IPv4 pod range must hold a node's range. Pure.
  */
-import { isIP, isIPv4 } from 'node:net';
+import { isIPv4 } from 'node:net';
+import { parseLooseCidr } from '../lib/net/ip-address.ts';
 import { rangeContains, rangesOverlap } from '../network/range.ts';
 import type { MasterConfig } from './config.ts';
 
@@ -16,7 +17,7 @@ export function rangeProblem(
     ...serviceCidr.split(',').map((range) => ({ field: 'serviceCidr', range: range.trim() })),
   ];
   for (const { field, range } of named)
-    if (!isRange(range))
+    if (!parseLooseCidr(range))
       return { field, problem: `is "${range}", which is not a CIDR range such as 10.128.0.0/16 or fd00:1::/64` };
   for (const [index, { field, range }] of named.entries()) {
     const other = named.slice(0, index).find((one) => rangesOverlap(one.range, range));
@@ -39,11 +40,6 @@ export function rangeProblem(
       problem: `is ${nodeCidrMaskSize}, but a node's range must fit into podCidr ${pods}`,
     };
   return undefined;
-}
-
-function isRange(text: string): boolean {
-  const [base = '', length = ''] = text.split('/');
-  return isIP(base) !== 0 && /^\d{1,3}$/.test(length) && Number(length) <= (isIPv4(base) ? 32 : 128);
 }
 
 function lengthOf(range: string): number {

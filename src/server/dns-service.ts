@@ -4,8 +4,11 @@ import type { Service } from '../api/generated/types/core-v1.ts';
 import { resources } from '../api/types.ts';
 import type { ApiClient } from '../client/types.ts';
 import type { Logger } from '../lib/logger.ts';
+import { addressAt } from '../lib/net/ip-address.ts';
 import type { MasterConfig } from './config.ts';
 import { ensureObject } from './ensure-object.ts';
+
+export { addressAt };
 
 /** The offset of the DNS address in the service range, as in kubeadm. */
 const position = 10;
@@ -50,15 +53,4 @@ export function dnsService(serviceCidr: string): Service {
       ],
     },
   };
-}
-
-/**
- * Returns the address at `offset` in a range: 10 gives `10.96.0.10` in `10.96.0.0/16`, and `fd00:1::a` in
- * `fd00:1::/108`. The last component must not overflow, and the result is exact for IPv6 only if the base address ends
- * in `::`.
- */
-export function addressAt(range: string, offset: number): string {
-  const [base = ''] = range.split('/');
-  if (base.endsWith('::')) return `${base}${offset.toString(16)}`;
-  return base.replace(/\d+$/, (last) => String(Number(last) + offset));
 }

@@ -116,4 +116,5 @@ test('masters with host names get endpoints that follow their resolved addresses
 test('firstAddress returns the first usable address of IPv4 and IPv6 ranges', () => {
   expect(firstAddress('10.96.0.0/16')).toBe('10.96.0.1');
   expect(firstAddress('fd00:1::/108')).toBe('fd00:1::1');
+  expect(firstAddress('fd00::a00/120')).toBe('fd00::a01');
 });

@@ -10,6 +10,7 @@ import type { GroupVersionResource, TypedObject } from '../api/types.ts';
 import { resources } from '../api/types.ts';
 import type { ApiClient, LeaderContext } from '../client/types.ts';
 import type { Logger } from '../lib/logger.ts';
+import { addressAt } from '../lib/net/ip-address.ts';
 import type { MemberDirectory } from './cluster/member-directory.ts';
 import type { MasterConfig } from './config.ts';
 import { ensureObject } from './ensure-object.ts';
@@ -228,9 +229,7 @@ export function firstServiceAddress({ network }: Pick<MasterConfig, 'network'>):
 
 /** The first usable address of a range: `10.96.0.0/16` gives `10.96.0.1`, `fd00:1::/108` gives `fd00:1::1`. */
 export function firstAddress(cidr: string): string {
-  const [base = ''] = cidr.split('/');
-  if (base.endsWith('::')) return `${base}1`;
-  return base.replace(/\d+$/, (last) => String(Number(last) + 1));
+  return addressAt(cidr, 1);
 }
 
 async function ensure<T extends TypedObject>(

@@ -1,6 +1,6 @@
 /** Arithmetic on IPv4 and IPv6 addresses and address ranges. */
-import { isIP, isIPv4 } from 'node:net';
-import { parseCidr } from './ip.ts';
+import { isIPv4 } from 'node:net';
+import { formatIp, parseCidr, parseIp } from '../../lib/net/ip-address.ts';
 
 export type IpFamily = 'IPv4' | 'IPv6';
 
@@ -10,32 +10,14 @@ export function familyOf(address: string): IpFamily {
 
 /** @throws RangeError if the text is not an IP address */
 export function addressToBigint(address: string): bigint {
-  if (isIPv4(address)) return address.split('.').reduce((sum, part) => sum * 256n + BigInt(part), 0n);
-  if (isIP(address) !== 6) throw new RangeError(`"${address}" is not an IP address`);
-  const dotted = /^(.*:)(\d+\.\d+\.\d+\.\d+)$/.exec(address);
-  if (dotted) {
-    const tail = addressToBigint(dotted[2]!);
-    return addressToBigint(`${dotted[1]}${(tail >> 16n).toString(16)}:${(tail & 0xffffn).toString(16)}`);
-  }
-  const [head = '', tail] = address.split('::');
-  const groups = (text: string): string[] => (text === '' ? [] : text.split(':'));
-  const [left, right] = [groups(head), tail === undefined ? [] : groups(tail)];
-  const all = [...left, ...Array<string>(8 - left.length - right.length).fill('0'), ...right];
-  return all.reduce((sum, group) => (sum << 16n) + BigInt(`0x${group}`), 0n);
+  const parsed = parseIp(address);
+  if (!parsed) throw new RangeError(`"${address}" is not an IP address`);
+  return parsed.value;
 }
 
 /** Returns the canonical form, which for IPv6 is that of RFC 5952. */
 export function bigintToAddress(value: bigint, family: IpFamily): string {
-  if (family === 'IPv4') return [24n, 16n, 8n, 0n].map((shift) => (value >> shift) & 255n).join('.');
-  const groups = Array.from({ length: 8 }, (_, i) => Number((value >> BigInt(112 - 16 * i)) & 0xffffn));
-  let [start, length] = [0, 1];
-  for (let i = 0; i < 8; i++) {
-    let end = i;
-    while (end < 8 && groups[end] === 0) end++;
-    if (end - i > length) [start, length] = [i, end - i];
-  }
-  const text = (part: number[]): string => part.map((group) => group.toString(16)).join(':');
-  return length === 1 ? text(groups) : `${text(groups.slice(0, start))}::${text(groups.slice(start + length))}`;
+  return formatIp({ family: family === 'IPv4' ? 4 : 6, value });
 }
 
 export function canonicalAddress(address: string): string {

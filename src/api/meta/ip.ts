@@ -1,5 +1,8 @@
 /** Validation of IP addresses and CIDRs, with the error messages of Kubernetes. */
 import { BlockList, isIP } from 'node:net';
+import { type Cidr, parseCidr } from '../../lib/net/ip-address.ts';
+
+export { type Cidr, parseCidr };
 
 export const notAnIp = 'must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)';
 export const notACidr = 'must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)';
@@ -14,22 +17,6 @@ ipv4Mapped.addSubnet('::ffff:0:0', 96, 'ipv6');
 /** Whether the address is an IPv4-mapped IPv6 address, which some programs treat as IPv4 and others as IPv6. */
 export function isIpv4Mapped(address: string): boolean {
   return address.includes(':') && isIP(address) === 6 && ipv4Mapped.check(address, 'ipv6');
-}
-
-export interface Cidr {
-  readonly address: string;
-  readonly bits: number;
-  readonly family: 4 | 6;
-}
-
-/** Returns undefined if the text is not a CIDR. */
-export function parseCidr(text: string): Cidr | undefined {
-  const [address = '', length = '', ...rest] = text.split('/');
-  const family = address.includes('%') ? 0 : isIP(address);
-  if (rest.length > 0 || !/^(?:0|[1-9]\d{0,2})$/.test(length) || family === 0) return undefined;
-  const bits = Number(length);
-  if (bits > (family === 4 ? 32 : 128)) return undefined;
-  return { address, bits, family: family as 4 | 6 };
 }
 
 export function validCidr(text: string): string | undefined {

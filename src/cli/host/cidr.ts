@@ -21,8 +21,7 @@ export function overlap(a: Cidr, b: Cidr): boolean {
 
 /** The address `offset` after the base of a range, as text. */
 export function addressAt(cidr: Cidr, offset: number): string {
-  const value = cidr.base + offset;
-  return [24, 16, 8, 0].map((shift) => Math.floor(value / 2 ** shift) % 256).join('.');
+  return formatAddress({ family: 4, value: BigInt(cidr.base + offset) });
 }
 
 export function formatCidr(cidr: Cidr): string {

@@ -4,6 +4,7 @@
  * only). Loopback destinations never use a proxy. Pure.
  */
 import { BlockList, isIP } from 'node:net';
+import { parseLooseCidr } from '../net/ip-address.ts';
 
 /**
  * Returns undefined if no proxy applies.
@@ -50,10 +51,10 @@ function matches(exception: string, host: string, port: string): boolean {
 }
 
 function contains(range: string, address: string): boolean {
-  const [start = '', prefix = ''] = range.split('/');
-  const family = isIP(start);
-  if (family === 0 || !/^\d+$/.test(prefix) || Number(prefix) > (family === 4 ? 32 : 128)) return false;
+  // The length may have any number of leading zeros.
+  const cidr = parseLooseCidr(range.replace(/\/0+(?=\d)/, '/'));
+  if (!cidr) return false;
   const list = new BlockList();
-  list.addSubnet(start, Number(prefix), family === 4 ? 'ipv4' : 'ipv6');
+  list.addSubnet(cidr.address, cidr.bits, `ipv${cidr.family}`);
   return list.check(address, isIP(address) === 4 ? 'ipv4' : 'ipv6');
 }

@@ -1,7 +1,8 @@
 /**
  * Joins adjacent CIDR ranges, so that thousands of nodes need few rules. The result covers the same addresses. Pure.
  */
-import { isIP, SocketAddress } from 'node:net';
+import { SocketAddress } from 'node:net';
+import { bitsOfFamily, parseIp } from '../../lib/net/ip-address.ts';
 
 /** Invalid ranges, `/0` ranges and ranges with host bits set are omitted. */
 export function mergeRanges(ranges: readonly string[]): string[] {
@@ -24,19 +25,12 @@ interface Range {
 
 function parse(range: string): Range[] {
   const [, address = '', digits] = /^([\d.]+|[\da-f:]+)\/([1-9]\d*)$/i.exec(range) ?? [];
-  const family = isIP(address);
-  if (family === 0) return [];
-  const bits = bitsOf(address);
+  const parsed = parseIp(address);
+  if (!parsed) return [];
+  const { family, value } = parsed;
+  const bits = value.toString(2).padStart(bitsOfFamily(family), '0');
   const length = Number(digits);
   if (length > bits.length || bits.includes('1', length)) return [];
   const base = new SocketAddress({ address, family: family === 4 ? 'ipv4' : 'ipv6' }).address;
   return [{ base, prefix: family + bits.slice(0, length) }];
-}
-
-function bitsOf(address: string): string {
-  const binary = (text: string, radix: number, width: number) =>
-    (text.match(/\w+/g) ?? []).map((part) => Number.parseInt(part, radix).toString(2).padStart(width, '0')).join('');
-  if (!address.includes(':')) return binary(address, 10, 8);
-  const [head = '', tail = ''] = address.split('::').map((half) => binary(half, 16, 16));
-  return head.padEnd(128 - tail.length, '0') + tail;
 }

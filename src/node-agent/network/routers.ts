@@ -3,6 +3,7 @@ import { connect, isIPv6 } from 'node:net';
 import type { IpFamily } from '../../api/meta/address-range.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { formatIp } from '../../lib/net/ip-address.ts';
 import { type BgpConfig, type BgpPeer, defaultPort } from '../../network/bgp/config.ts';
 import { peersOf } from '../../network/bgp/node-state.ts';
 import { announcedAddresses } from '../../network/bgp/routes.ts';
@@ -149,5 +150,5 @@ export class Routers {
 function identifierOf(address: string): string {
   let value = 0x811c9dc5;
   for (const char of address) value = Math.imul(value ^ char.charCodeAt(0), 0x01000193) >>> 0;
-  return [24, 16, 8, 0].map((shift) => (value >>> shift) & 255).join('.');
+  return formatIp({ family: 4, value: BigInt(value) });
 }

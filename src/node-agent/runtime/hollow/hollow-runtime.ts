@@ -6,6 +6,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '../../../lib/clock.ts';
+import { formatIp, parseIp } from '../../../lib/net/ip-address.ts';
 import {
   type ContainerSpec,
   type ExecResult,
@@ -74,7 +75,7 @@ class InMemoryRuntime implements HollowRuntime {
 
   setPodCidr(podCidr: string): void {
     const [address = '', bits = '24'] = podCidr.split('/');
-    const base = address.split('.').reduce((value, part) => value * 256 + Number(part), 0);
+    const base = Number(parseIp(address)?.value ?? 0);
     this.#range = { base, size: 2 ** (32 - Number(bits)) };
   }
 
@@ -284,7 +285,7 @@ class InMemoryRuntime implements HollowRuntime {
     const usable = range.size - 3;
     for (let tries = 0; tries < usable; tries++) {
       const value = range.base + 2 + (this.#nextIp++ % usable);
-      const ip = [24, 16, 8, 0].map((shift) => Math.floor(value / 2 ** shift) % 256).join('.');
+      const ip = formatIp({ family: 4, value: BigInt(value) });
       if (this.#usedIps.has(ip)) continue;
       this.#usedIps.add(ip);
       return ip;
