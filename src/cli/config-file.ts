@@ -8,6 +8,7 @@ import { loadBalancerFields } from '../lb/config-fields.ts';
 import { ConfigError } from '../lib/config/config-error.ts';
 import { readConfig, readConfigObject } from '../lib/config/read-config.ts';
 import { createLogger } from '../lib/logger.ts';
+import { externalAddressProblem } from '../network/external-address.ts';
 import type { AgentConfig } from '../node-agent/config.ts';
 import { agentFields } from '../node-agent/config-fields.ts';
 import { settingsProblem } from '../node-agent/config-rules.ts';
@@ -35,7 +36,9 @@ export function warnOfUnknownField(message: string): void {
 /** @throws ConfigError if the file is unreadable or invalid. The message names the file and any invalid field. */
 export function readAgentConfig(file: string): AgentConfig {
   const config = readConfig<Omit<AgentConfig, 'port'> & { port?: number }>(file, agentFields, warnOfUnknownField);
-  const problem = settingsProblem(config);
+  const wrongAddress =
+    config.externalAddress === undefined ? undefined : externalAddressProblem(config.externalAddress);
+  const problem = settingsProblem(config) ?? (wrongAddress && `externalAddress ${wrongAddress}`);
   if (problem) throw new ConfigError(`configuration ${file}: ${problem}`);
   return { ...config, port: config.port ?? defaultAgentPort };
 }

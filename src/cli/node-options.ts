@@ -7,6 +7,8 @@ import { readAgentSettings } from './local-cluster/read-part.ts';
 export interface NodeOptions {
   /** The path of an agent settings file. */
   readonly agentConfig?: string | undefined;
+  /** The settings from a setup file, in place of `agentConfig`. */
+  readonly agent?: AgentSettings | undefined;
   readonly nodeLabel?: readonly string[] | undefined;
   readonly nodeTaint?: readonly string[] | undefined;
 }
@@ -15,8 +17,9 @@ export interface NodeOptions {
  * Merges the options into the file's settings. @throws CliError for values that the API would reject when the node
  * registers
  */
-export function nodeSettings({ agentConfig, nodeLabel = [], nodeTaint = [] }: NodeOptions): AgentSettings | undefined {
-  const settings = agentConfig === undefined ? undefined : readAgentSettings(agentConfig);
+export function nodeSettings(options: NodeOptions): AgentSettings | undefined {
+  const { agentConfig, agent, nodeLabel = [], nodeTaint = [] } = options;
+  const settings = agentConfig === undefined ? agent : readAgentSettings(agentConfig);
   if (nodeLabel.length + nodeTaint.length === 0) return settings;
   const labels = { ...settings?.labels };
   for (const text of nodeLabel) {

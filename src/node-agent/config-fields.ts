@@ -372,6 +372,10 @@ export const agentFields = {
     meaning: "The node's own IP address (`InternalIP`). The agent listens there.",
   },
   moreAddresses: { ...texts, meaning: "The node's addresses in the other IP family, for dual stack." },
+  externalAddress: {
+    type: 'text',
+    meaning: "The host's [public address](../install/cloud-vms.md#public-addresses) (`ExternalIP`).",
+  },
   port: { type: 'number', min: 0, max: 65_535, default: '10250', meaning: "Port of the agent's HTTPS server." },
   runtime: { type: 'object', fields: runtime, required: true, meaning: 'The container runtime.' },
   staticPodPath: {

@@ -120,6 +120,8 @@ export interface AgentConfig extends AgentSettings {
   readonly address: string;
   /** The node's addresses of the other IP family, also published as InternalIPs. */
   readonly moreAddresses?: readonly string[];
+  /** The host's public address behind a one-to-one NAT, published as ExternalIP. */
+  readonly externalAddress?: string | undefined;
   /** Default 10250. */
   readonly port: number;
   readonly runtime:

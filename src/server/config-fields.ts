@@ -309,6 +309,10 @@ export const masterFields = {
     meaning:
       "Additional subject alternative names (SANs) for every master's certificate, such as a load balancer's name.",
   },
+  externalAddress: {
+    type: 'text',
+    meaning: "This host's [public address](../install/cloud-vms.md#public-addresses), for this master's certificate.",
+  },
   typedListItems: {
     type: 'boolean',
     default: 'false',

@@ -62,6 +62,8 @@ export interface MasterConfig {
   readonly hardened?: boolean;
   /** Additional names and addresses of the API, such as a load balancer's. Every master's certificate includes them. */
   readonly apiNames?: readonly string[];
+  /** This host's public address behind a one-to-one NAT. This master's certificate includes it. */
+  readonly externalAddress?: string | undefined;
   /** The items of JSON lists of built-in kinds keep `apiVersion` and `kind`, which Kubernetes omits. */
   readonly typedListItems?: boolean;
   /** Signs service-account tokens. */

@@ -11,6 +11,7 @@ import { parsePool } from '../cloud/index.ts';
 import { ConfigError } from '../lib/config/config-error.ts';
 import { readConfig } from '../lib/config/read-config.ts';
 import { bgpProblem } from '../network/bgp/config.ts';
+import { externalAddressProblem } from '../network/external-address.ts';
 import { rangeProblem } from './check-ranges.ts';
 import { readEpoch } from './cluster/epoch-file.ts';
 import type { ApiServerConfig, BackupConfig, MasterConfig, MasterMember } from './config.ts';
@@ -84,6 +85,8 @@ export function resolveMasterConfig(config: MasterConfig, folder: string, file: 
   const { virtualAddress } = config.network;
   if (virtualAddress !== undefined && isIP(virtualAddress) === 0)
     fail('network.virtualAddress', `is "${virtualAddress}", which is not an IP address`);
+  const wrongExternal = config.externalAddress !== undefined && externalAddressProblem(config.externalAddress);
+  if (wrongExternal) fail('externalAddress', wrongExternal);
   const path = (value: string) => resolve(folder, value);
   const epoch = config.epoch ?? 1;
   if (!Number.isSafeInteger(epoch) || epoch < 1) fail('epoch', 'must be a whole number of at least 1');

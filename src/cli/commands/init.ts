@@ -11,11 +11,13 @@ import type { CloudConfig, MasterConfig } from '../../server/config.ts';
 import { cloudFields } from '../../server/config-fields.ts';
 import { dnsService } from '../../server/dns-service.ts';
 import { type JoinRole, joinRoles } from '../../server/join/join-token.ts';
+import { externalClaimProblem } from '../../server/join/judge-external-address.ts';
 import { at, machinePorts } from '../../server/join/machine-ports.ts';
 import { type AddonChoice, chooseAddons, enableAddons, ingressPorts } from '../addons/defaults.ts';
 import { ownSubnets } from '../install/addresses.ts';
 import { planNetwork } from '../install/cluster-network.ts';
 import { hasSystemd } from '../install/end-program.ts';
+import { chooseExternalAddress, externalAddressWarnings } from '../install/external-address.ts';
 import { busyPorts, readFacts } from '../install/facts.ts';
 import { closeUnitFiles, hardenedMaster, inheritedSettings, writeAuditPolicy } from '../install/hardened.ts';
 import { noteHostSettings } from '../install/host-settings.ts';
@@ -55,6 +57,7 @@ export interface InitOptions extends ScheduleOptions, NodeOptions {
   readonly key?: string | undefined;
   readonly name?: string | undefined;
   readonly address?: string | undefined;
+  readonly externalAddress?: string | undefined;
   readonly podCidr?: string | undefined;
   readonly serviceCidr?: string | undefined;
   readonly clusterDomain?: string | undefined;
@@ -71,6 +74,14 @@ export interface InitOptions extends ScheduleOptions, NodeOptions {
   readonly addons?: readonly string[] | undefined;
 }
 
+/** What `init --config` adds to the options. */
+export interface UnattendedInit {
+  /** Identifies the setup in the record of an interrupted run. */
+  readonly command: string;
+  /** Lets the other hosts join. It replaces the printed join commands, whose tokens would end up in logs. */
+  admit(config: MasterConfig): Promise<void>;
+}
+
 interface InitPlan {
   readonly place: Place;
   readonly addons: AddonChoice;
@@ -83,9 +94,10 @@ interface InitRun {
   readonly progress: Progress;
   readonly options: InitOptions;
   readonly settings: AgentSettings | undefined;
+  readonly unattended: UnattendedInit | undefined;
 }
 
-export async function init(options: InitOptions): Promise<void> {
+export async function init(options: InitOptions, unattended?: UnattendedInit): Promise<void> {
   const progress = new Progress();
   const paths = new MachinePaths();
   const facts = await readFacts(paths);
@@ -98,13 +110,14 @@ export async function init(options: InitOptions): Promise<void> {
   refuse(options.keys !== undefined && options.fromBackup === undefined ? '--keys needs --from-backup' : undefined);
   refuse(unusedNodeOptionsProblem(options, options.worker === true));
   const { cloudConfig } = options;
+  const externalAddress = chooseExternalAddress(options.externalAddress);
   const settings = nodeSettings(options);
   const cloud =
     cloudConfig === undefined ? undefined : readPart<CloudConfig>('--cloud-config', cloudConfig, cloudFields);
   const services = machineServices(paths, options);
   refuse(services.problem);
-  const setup = new UnfinishedSetup<InitPlan>(paths, 'init', options);
-  const run = { paths, services, progress, options, settings };
+  const setup = new UnfinishedSetup<InitPlan>(paths, unattended?.command ?? 'init', options);
+  const run = { paths, services, progress, options, settings, unattended };
   const begin = async () => {
     const roles = { master: true, worker: options.worker === true };
     refuse(presentProblem({ isMaster: paths.isMaster, isWorker: paths.isWorker }, roles));
@@ -113,7 +126,7 @@ export async function init(options: InitOptions): Promise<void> {
         ? 'this machine is a worker of a cluster: remove it from that cluster first, with "trimast leave" and "trimast reset"'
         : undefined,
     );
-    const chosen = await choosePlace(facts, roles, options);
+    const chosen = await choosePlace(facts, roles, { ...options, externalAddress });
     const { place, listen } = chosen;
     const { fromBackup, key } = options;
     const taken = await busyPorts(place.address, ingressPorts, place.address);
@@ -134,6 +147,8 @@ export async function init(options: InitOptions): Promise<void> {
     );
     const { virtualAddress } = network;
     refuse(networkProblem({ ...network, ...place, virtualAddress, names: apiNames }, facts.occupied));
+    if (externalAddress !== undefined)
+      refuse(externalClaimProblem({ ...place, externalAddress, isMaster: true }, { network, masters: [], nodes: [] }));
     const schedule = await planMachineBackup(paths, options, backup?.keys);
     if (hasSystemd() && !options.foreground) refuse(serviceDirectoryProblem(paths, schedule.config));
     for (const text of [note, schedule.note]) if (text !== undefined) progress.line(`  Warning: ${text}.`);
@@ -142,6 +157,7 @@ export async function init(options: InitOptions): Promise<void> {
       `${backup?.clusterId ? 'Cluster' : 'New cluster'} ${clusterId}: ${place.name} at ${place.address} is its first master.`,
     );
     sayWhereItListens(chosen, roles, progress);
+    for (const warning of externalAddressWarnings(externalAddress, { settings })) progress.line(warning);
     await preflight(paths.stateDir, place, roles, progress);
     if (roles.worker && network.encryption === 'wireguard') await preflightEncryption(place, settings, progress);
     let config: MasterConfig = {
@@ -150,6 +166,7 @@ export async function init(options: InitOptions): Promise<void> {
       ...old,
       ...(options.hardened && hardenedMaster(paths, old)),
       ...renderFounder(paths, { clusterId, ...place, network, listen, isRestore: backup !== undefined }),
+      externalAddress,
       ...(apiNames.length > 0 && { apiNames }),
       ...(options.recoverAfter !== undefined && { recoverAfterMs: options.recoverAfter }),
       ...(cloud && { cloud }),
@@ -177,7 +194,7 @@ export async function init(options: InitOptions): Promise<void> {
   };
   await withLock(paths.lockFile, () => {
     const { plan } = setup;
-    return setup.run(plan && paths.isMaster ? () => resume(run, plan) : begin);
+    return setup.run(plan && paths.isMaster ? () => resume(run, plan) : begin, unattended !== undefined);
   });
   await services.hold();
 }
@@ -213,7 +230,7 @@ async function finish(
   backup: PlacedBackup | undefined,
   epoch?: number,
 ): Promise<void> {
-  const { paths, services, progress, options, settings } = run;
+  const { paths, services, progress, options, settings, unattended } = run;
   const { network } = config;
   const { virtualAddress, clusterDomain } = network;
   // Replaces `found` with `join`: from here on, a master without data has lost it, and must not bootstrap the cluster
@@ -245,7 +262,9 @@ async function finish(
   if (config.hardened) closeUnitFiles();
   if (backup) progress.line(['', afterRestoreAdvice, ...volumeNotes].join('\n'));
   progress.line(`\n${backupAdvice(config.backup)}`);
-  progress.line(await nextSteps(paths, place.address, virtualAddress, services));
+  if (unattended) await unattended.admit(config);
+  else progress.line(await joinCommands(paths, place.address, virtualAddress));
+  progress.line(nextSteps(paths, place, services));
 }
 
 function writeConfig(paths: MachinePaths, config: MasterConfig): void {
@@ -270,12 +289,7 @@ export function accessTo(paths: MachinePaths, address: string) {
   return { ...identityFrom(paths, 'admin'), server: `https://${at(address, machinePorts.api)}`, namespace: 'default' };
 }
 
-async function nextSteps(
-  paths: MachinePaths,
-  address: string,
-  virtualAddress: string | undefined,
-  { hint }: Services,
-): Promise<string> {
+async function joinCommands(paths: MachinePaths, address: string, virtualAddress: string | undefined): Promise<string> {
   const tokens = new Map<JoinRole, string>();
   for (const role of joinRoles)
     tokens.set(role, (await createToken(accessTo(paths, address), role, tokenLifeMs[role])).token);
@@ -287,8 +301,16 @@ async function nextSteps(
     '',
     'On each further master, best until there are three (good for 2 hours; who has this line can take over the cluster):',
     `${join('master')}${paths.isWorker ? ' --worker' : ''}`,
+  ].join('\n');
+}
+
+function nextSteps(paths: MachinePaths, { externalAddress }: Place, { hint }: Services): string {
+  const outside = (address: string) =>
+    `From outside: "trimast user add NAME --role cluster-admin" here writes a kubeconfig for https://${at(address, machinePorts.api)}`;
+  return [
     '',
     `Here: export KUBECONFIG=${paths.kubeconfig}; trimast status`,
+    ...(externalAddress === undefined ? [] : [outside(externalAddress)]),
     ...(hint === undefined ? [] : [hint]),
   ].join('\n');
 }

@@ -13,6 +13,11 @@ import { keyPurpose, type WorkerAnswer } from '../../server/join/types.ts';
 import { readAgentConfig } from '../config-file.ts';
 import { type Contact, contactMaster, parseTarget } from '../install/contact.ts';
 import { otherClusterProblem } from '../install/existing-worker.ts';
+import {
+  chooseExternalAddress,
+  externalAddressWarnings,
+  uncheckedExternalAddress,
+} from '../install/external-address.ts';
 import { readFacts, readMachineId } from '../install/facts.ts';
 import { checkReachable } from '../install/greeting.ts';
 import { closeUnitFiles, inheritedSettings } from '../install/hardened.ts';
@@ -37,6 +42,7 @@ export interface JoinOptions extends NodeOptions {
   readonly token: string;
   readonly name?: string | undefined;
   readonly address?: string | undefined;
+  readonly externalAddress?: string | undefined;
   readonly worker?: boolean | undefined;
   readonly foreground?: boolean | undefined;
 }
@@ -45,7 +51,14 @@ type JoinPlan =
   | { readonly role: 'master'; readonly place: Place; readonly worker: boolean }
   | { readonly role: 'worker'; readonly node: JoinedWorker; readonly hardened: boolean };
 
-export async function join(master: string, options: JoinOptions): Promise<void> {
+/** What `join --config` adds to the options. */
+export interface UnattendedJoin {
+  /** Identifies the setup in the record of an interrupted run, whichever master was chosen. */
+  readonly command: string;
+  readonly asMaster: boolean;
+}
+
+export async function join(master: string, options: JoinOptions, unattended?: UnattendedJoin): Promise<void> {
   const progress = new Progress();
   const paths = new MachinePaths();
   const facts = await readFacts(paths);
@@ -53,17 +66,24 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
   const services = machineServices(paths, options);
   const settings = nodeSettings(options);
   refuse(services.problem);
-  const asMaster = parseJoinToken(options.token.trim())?.role === 'master';
-  const setup = new UnfinishedSetup<JoinPlan>(paths, `join ${master} as ${asMaster ? 'master' : 'worker'}`, options);
+  const asMaster = unattended?.asMaster ?? parseJoinToken(options.token.trim())?.role === 'master';
+  const command = unattended?.command ?? `join ${master} as ${asMaster ? 'master' : 'worker'}`;
+  const setup = new UnfinishedSetup<JoinPlan>(paths, command, options);
   const begin = async () => {
     // A worker that becomes a master keeps its node, with or without --worker.
     const agent = asMaster && paths.isWorker ? readAgentConfig(paths.agentConfig) : undefined;
     const roles: Roles = { master: asMaster, worker: !agent && (!asMaster || options.worker === true) };
     refuse(presentProblem({ isMaster: paths.isMaster, isWorker: paths.isWorker }, roles));
     refuse(unusedNodeOptionsProblem(options, roles.worker));
+    const ofMaster = paths.isMaster ? (readConfigObject(paths.masterConfig) as Partial<MasterConfig>) : undefined;
+    const externalAddress = chooseExternalAddress(options.externalAddress, (agent ?? ofMaster)?.externalAddress);
     const contact = await contactMaster(parseTarget(master), options.token);
     if (agent) refuse(otherClusterProblem(agent, contact.authorities));
-    const asked = { name: options.name ?? agent?.nodeName, address: options.address ?? agent?.address };
+    const asked = {
+      name: options.name ?? agent?.nodeName,
+      address: options.address ?? agent?.address,
+      externalAddress,
+    };
     const chosen = await choosePlace(facts, roles, asked, contact.localAddress);
     const { place, listen } = chosen;
     progress.line(
@@ -72,7 +92,20 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
     if (agent) progress.line(`  Node ${agent.nodeName} keeps its pods, its volumes and ${paths.agentConfig}.`);
     sayWhereItListens(chosen, roles, progress);
     await preflight(paths.stateDir, place, roles, progress, parseTarget(master));
-    const { ranges, encryption } = await checkReachable(contact, place.address, portsOf(roles));
+    // A master that adds a node already holds its external address.
+    const external =
+      externalAddress === undefined || externalAddress === ofMaster?.externalAddress
+        ? undefined
+        : { name: place.name, address: externalAddress };
+    const { ranges, encryption, acceptsExternal } = await checkReachable(
+      contact,
+      place.address,
+      portsOf(roles),
+      external,
+    );
+    if (external && !acceptsExternal) progress.line(uncheckedExternalAddress(external.address, master, asMaster));
+    for (const warning of externalAddressWarnings(externalAddress, { settings, agent, master: ofMaster }))
+      progress.line(warning);
     // Checks for overlap only on a worker, because only an agent adds routes and rules for the pod and Service ranges.
     if (ranges && roles.worker) refuse(overlapProblem(ranges, facts.occupied));
     if (roles.worker && encryption === 'wireguard') await preflightEncryption(place, settings, progress);
@@ -113,7 +146,7 @@ export async function join(master: string, options: JoinOptions): Promise<void> 
       await (plan && (asMaster ? paths.isMaster : paths.isWorker) ? resume(plan) : begin());
       await setMasterLabel(paths, true, progress);
       progress.line(services.hint ?? 'Done.');
-    }),
+    }, unattended !== undefined),
   );
   await services.hold();
 }

@@ -12,7 +12,7 @@ import {
   usersPath,
 } from '../../server/users/types.ts';
 import { CliError } from '../cli-error.ts';
-import { meetingPlace } from '../install/token-client.ts';
+import { outsideServer } from '../install/token-client.ts';
 import { parseLife } from '../install/token-life.ts';
 import { callIdentityApi, type ForceOptions, revokeIdentity } from '../reach/identity-api.ts';
 import { type ClusterOptions, reachCluster } from '../reach/index.ts';
@@ -44,7 +44,7 @@ export async function userAdd(name: string, options: UserAddOptions): Promise<vo
   const proof = Buffer.from(proveKey(key, userKeyPurpose(name))).toString('base64');
   const request: UserRequest = { name, role, namespaces, groups, lifeMs, force, publicKey: key.publicKeyPem, proof };
   const { certificate, authorities, expiresMs } = await callIdentityApi<UserAnswer>(access, 'POST', usersPath, request);
-  const server = chosenServer ?? meetingPlace(cluster, access).server;
+  const server = chosenServer ?? outsideServer(cluster, access);
   const pems = { ca: authorities, cert: certificate, key: key.keyPem };
   writeAtomically(file, renderKubeconfigWith({ server, clusterName: 'trimast', userName: name }, pems), 0o600);
   const scope = namespaces.length === 0 ? 'all namespaces' : namespaces.join(', ');

@@ -9,6 +9,14 @@ import { parseRecoverAfter, recoverAfterFlag, recoverAfterHelp } from '../recove
 const collect = (value: string, before: string[] = []): string[] => [...before, value];
 const nameHelp = ['--name <name>', 'name in the cluster (default: the host name)'] as const;
 const addressHelp = ['--address <ip>', 'address that other hosts use to reach this one (default: detected)'] as const;
+const externalAddressHelp = [
+  '--external-address <ip>',
+  "this host's public address behind a one-to-one NAT, for its Node, Ingresses, the API's certificate and users' kubeconfigs",
+] as const;
+const configHelp = [
+  '--config <file>',
+  'run unattended, with the token and all options from this JSON file; waits for the other hosts, and can be repeated',
+] as const;
 const agentConfigHelp = [
   '--agent-config <file>',
   'JSON file with agent.json settings, such as those for evictions, logs, images or a cloud provider',
@@ -24,12 +32,24 @@ const foregroundHelp = [
   'run the components in the foreground, for containers and other supervisors',
 ] as const;
 
+/** A flag next to `--config` would be ignored when the command is repeated, so it is refused. */
+function refuseOtherFlags(command: Command): void {
+  const other = command.options.find(
+    (option) => option.long !== '--config' && command.getOptionValueSource(option.attributeName()) === 'cli',
+  );
+  const given = other?.long ?? (command.args.length > 0 ? 'an address' : undefined);
+  if (given !== undefined)
+    command.error(`error: --config cannot be combined with ${given}: the file holds all options`);
+}
+
 export function addMachineCommands(program: Command): void {
   const init = program
     .command('init')
     .description('create a cluster with this host as its first master, and print the join commands')
     .option(...nameHelp)
     .option(...addressHelp)
+    .option(...externalAddressHelp)
+    .option(...configHelp)
     .option('--worker', 'also run pods on this host')
     .option('--hardened', 'apply the settings of the CIS Kubernetes Benchmark to this host and to hosts that join')
     .option(...agentConfigHelp)
@@ -64,26 +84,41 @@ export function addMachineCommands(program: Command): void {
       "service-account.key of the backup's cluster, to decrypt its Secrets; not needed with --keys (default: found automatically)",
     )
     .option(...foregroundHelp);
-  addBackupOptions(init, '/var/lib/trimast/backups on the leader').action(async (options) =>
-    (await import('../commands/init.ts')).init(options),
-  );
+  addBackupOptions(init, '/var/lib/trimast/backups on the leader').action(async (options, command: Command) => {
+    if (options.config === undefined) return (await import('../commands/init.ts')).init(options);
+    refuseOtherFlags(command);
+    return (await import('./unattended/init-from-file.ts')).initFromFile(options.config, options);
+  });
   program
-    .command('join <master>')
+    .command('join [master]')
     .description('join this host to a cluster as a worker or master, depending on the token')
     // The environment variable keeps the token out of process lists and shell history.
     .addOption(
-      new Option('--token <token>', 'join token from "trimast init" or "trimast token create"')
-        .env('TRIMAST_TOKEN')
-        .makeOptionMandatory(),
+      new Option('--token <token>', 'join token from "trimast init" or "trimast token create"').env('TRIMAST_TOKEN'),
     )
     .option(...nameHelp)
     .option(...addressHelp)
+    .option(...externalAddressHelp)
+    .option(...configHelp)
     .option('--worker', 'when joining as a master, also run pods on this host')
     .option(...agentConfigHelp)
     .option(...nodeLabelHelp)
     .option(...nodeTaintHelp)
     .option(...foregroundHelp)
-    .action(async (master: string, options) => (await import('../commands/join.ts')).join(master, options));
+    .action(async (master: string | undefined, options, command: Command) => {
+      if (options.config !== undefined) {
+        refuseOtherFlags(command);
+        return (await import('./unattended/join-from-file.ts')).joinFromFile(options.config);
+      }
+      // Commander cannot require these only without --config, so its messages are repeated here.
+      if (options.token === undefined)
+        command.error("error: required option '--token <token>' not specified", {
+          code: 'commander.missingMandatoryOptionValue',
+        });
+      if (master === undefined)
+        command.error("error: missing required argument 'master'", { code: 'commander.missingArgument' });
+      return (await import('../commands/join.ts')).join(master, options);
+    });
   program
     .command('leave')
     .description('drain this host and remove it from its cluster; refused if quorum would be lost')
@@ -151,6 +186,13 @@ function addTokenCommands(program: Command): void {
     .option('--master', 'create a token for a master; it grants full control of the cluster')
     .option('--ttl <time>', 'lifetime of the token, such as 90m or 7d (default 24h for a worker, 2h for a master)')
     .action(async (_, own: Command) => (await load()).tokenCreate(own.optsWithGlobals()));
+  token
+    .command('generate')
+    .description('print a token for a cluster that does not exist yet, for "init --config" and "join --config"')
+    .option('--worker', 'generate a token for workers (default)')
+    .option('--master', 'generate a token for masters; it grants full control of the cluster')
+    .option('--ttl <time>', 'lifetime from now, such as 90m or 7d (default 24h for workers, 2h for masters)')
+    .action(async (options) => (await load()).tokenGenerate(options));
   command('list', 'list valid tokens')
     .option('-o, --output <format>', 'json')
     .action(async (_, own: Command) => (await load()).tokenList(own.optsWithGlobals()));

@@ -6,8 +6,9 @@ import { type RequestOptions, request } from 'node:https';
 import { isIP } from 'node:net';
 import type { PeerCertificate, TLSSocket } from 'node:tls';
 import { parseCertificates } from '../../lib/tls/pem.ts';
-import { authorityHash, parseJoinToken } from '../../server/join/join-token.ts';
+import { authorityHash, formatJoinToken, parseJoinToken } from '../../server/join/join-token.ts';
 import { machinePorts } from '../../server/join/machine-ports.ts';
+import { authorityProof, type PresharedToken } from '../../server/join/preshared-token.ts';
 import type { Introduction } from '../../server/join/types.ts';
 import { CliError } from '../cli-error.ts';
 
@@ -19,6 +20,9 @@ const connectTimeoutMs = 10_000;
  */
 const allowedClockDifferenceMs = 4 * 60_000;
 const mastersOrganization = 'trimast:masters';
+
+/** The master could not be reached, or cannot serve the request now. A later attempt may succeed. */
+export class MasterUnavailable extends CliError {}
 
 export interface Target {
   readonly host: string;
@@ -59,13 +63,7 @@ export async function contactMaster(target: Target, tokenText: string, nowMs = D
       'the token is incomplete or malformed: a token begins with "worker." or "master." and has four parts separated by dots; copy it again, or create one on a master with "trimast token create"',
       { exitCode: 2 },
     );
-  const { value, localAddress } = await send<Partial<Introduction>>(target, 'GET', '/trimast/join', undefined, {
-    rejectUnauthorized: false,
-  });
-  if (typeof value.authorities !== 'string' || typeof value.nowMs !== 'number')
-    throw new CliError(
-      `${nameOf(target)} responds, but is not a master that accepts joins: check the address and port`,
-    );
+  const { value, localAddress } = await introduce(target);
   const authority = parseCertificates(value.authorities).find((one) => authorityHash(one) === token.authority);
   if (!authority)
     throw new CliError(
@@ -86,6 +84,38 @@ export async function contactMaster(target: Target, tokenText: string, nowMs = D
       return (await send<T>(target, 'POST', path, { ...body, token: tokenText.trim() }, options)).value;
     },
   };
+}
+
+/** Fetches a master's introduction, which is not authenticated. @throws CliError */
+export async function introduce(target: Target, query = ''): Promise<{ value: Introduction; localAddress: string }> {
+  const found = await send<Introduction>(target, 'GET', `/trimast/join${query}`, undefined, {
+    rejectUnauthorized: false,
+  });
+  if (typeof found.value.authorities === 'string' && typeof found.value.nowMs === 'number') return found;
+  throw new CliError(`${nameOf(target)} responds, but is not a master that accepts joins: check the address and port`);
+}
+
+/**
+ * Turns a pre-shared token into a join token, by finding the CA that the master's proof is valid for. Only the token's
+ * ID is sent.
+ * @throws CliError
+ */
+export async function completeToken(target: Target, token: PresharedToken): Promise<string> {
+  const { authorities, tokenProof } = (await introduce(target, `?token=${token.id}`)).value;
+  const authority = parseCertificates(authorities)
+    .map(authorityHash)
+    .find((hash) => authorityProof(token, hash) === tokenProof);
+  if (authority !== undefined) return formatJoinToken({ ...token, authority });
+  const instead = `"trimast token create --${token.role}"`;
+  if (tokenProof === undefined)
+    throw new CliError(
+      `${nameOf(target)} runs an earlier release, which has no pre-shared tokens: use a token from ${instead}`,
+    );
+  throw new CliError(
+    tokenProof === null
+      ? `${nameOf(target)} does not know the token ${token.id}: if "init" has finished there, use a token from ${instead}`
+      : `${nameOf(target)} cannot prove that its CA belongs to the token ${token.id}, and nothing secret was sent: the token is mistyped, the CA was replaced, or another server responds there`,
+  );
 }
 
 function checkClock(theirsMs: number, oursMs: number, master: string): void {
@@ -146,7 +176,7 @@ function send<T>(
             `${nameOf(target)} responds, but is not a master that accepts joins: check the address and port`,
           );
         if (statusCode >= 300)
-          throw new CliError(
+          throw new (statusCode >= 500 || statusCode === 429 ? MasterUnavailable : CliError)(
             String((answer as { message?: string }).message ?? `the master responded with status ${statusCode}`),
           );
         resolve({ value: answer as T, localAddress });
@@ -182,5 +212,5 @@ export function explainConnection(target: Target, cause: Error): CliError {
     ENETUNREACH: `there is no route from here to ${host}: check the address and the network`,
     EPROTO: `the TLS handshake with port ${port} of ${host} failed: check that this is the address and port of a master's API`,
   };
-  return new CliError(reasons[code] ?? `${nameOf(target)}: ${cause.message}`, { cause: undefined });
+  return new MasterUnavailable(reasons[code] ?? `${nameOf(target)}: ${cause.message}`, { cause: undefined });
 }

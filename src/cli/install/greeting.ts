@@ -1,7 +1,7 @@
 /** Before a host joins, a master probes its ports. This module listens on them during the probe. */
 import { randomBytes } from 'node:crypto';
 import { createServer, type Server, type Socket } from 'node:net';
-import type { ReachAnswer } from '../../server/join/types.ts';
+import type { ReachAnswer, ReachRequest } from '../../server/join/types.ts';
 import { CliError } from '../cli-error.ts';
 import type { Contact } from './contact.ts';
 
@@ -10,6 +10,7 @@ export async function checkReachable(
   contact: Contact,
   address: string,
   ports: readonly number[],
+  external?: ReachRequest['external'],
 ): Promise<ReachAnswer> {
   const greeting = randomBytes(16).toString('hex');
   // Masters that knew an earlier host at this address may connect too, so connections are destroyed rather than
@@ -17,7 +18,7 @@ export async function checkReachable(
   const sockets = new Set<Socket>();
   const servers = await Promise.all(ports.map((port) => greetOn(address, port, greeting, sockets)));
   try {
-    const answer = await contact.ask<ReachAnswer>('/trimast/join/reach', { address, ports, greeting });
+    const answer = await contact.ask<ReachAnswer>('/trimast/join/reach', { address, ports, greeting, external });
     const { from, problems } = answer;
     const closed = Object.entries(problems);
     if (closed.length === 0) return answer;

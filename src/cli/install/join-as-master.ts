@@ -48,7 +48,7 @@ export interface NewMaster {
 
 export async function joinAsMaster(request: NewMaster): Promise<void> {
   const { paths, services, contact, place, listen, progress } = request;
-  const { name, address } = place;
+  const { name, address, externalAddress } = place;
   let config: MasterConfig | undefined;
   const configure = async () => {
     const answer = await contact.ask<MasterAnswer>('/trimast/join/master', { ...place, machineId: readMachineId() });
@@ -57,9 +57,10 @@ export async function joinAsMaster(request: NewMaster): Promise<void> {
         `  Copy ${file} from another master: its configuration names it, and it lies outside of ${paths.configDir}.`,
       );
     writeFiles(paths, answer);
-    config = configOf(paths, answer, listen);
+    // Always sets the external address, because a master of an earlier release would pass on its own.
+    config = { ...configOf(paths, answer, listen), externalAddress };
     const { clusterId, network, apiNames = [] } = config;
-    await issueMasterCertificates(paths, { clusterId, name, address, network, apiNames });
+    await issueMasterCertificates(paths, { clusterId, name, address, externalAddress, network, apiNames });
     config = { ...config, user: await chooseUser(paths, config, progress) };
     request.beforeConfig?.();
     writeAtomically(paths.masterConfig, `${JSON.stringify(config, undefined, 2)}\n`, 0o600);

@@ -22,6 +22,7 @@ export interface MasterIdentity {
   readonly clusterId: string;
   readonly name: string;
   readonly address: string;
+  readonly externalAddress?: string | undefined;
   readonly network: MasterConfig['network'];
   readonly apiNames: readonly string[];
 }
@@ -32,9 +33,10 @@ export async function issueMasterCertificates(paths: MachinePaths, master: Maste
   // Pods reach the API at the first address of the Service range.
   const serviceAddresses = network.serviceCidr.split(',').map((range) => hostAt(range.trim(), 1));
   const virtual = network.virtualAddress === undefined ? [] : [network.virtualAddress];
+  const external = master.externalAddress === undefined ? [] : [master.externalAddress];
   const request = masterCertificate({
     name,
-    addresses: [address, ...serviceAddresses, ...virtual, ...apiNames.filter((one) => isIP(one) !== 0)],
+    addresses: [address, ...serviceAddresses, ...virtual, ...external, ...apiNames.filter((one) => isIP(one) !== 0)],
     dnsNames: apiNames.filter((one) => isIP(one) === 0),
     clusterDomain: network.clusterDomain,
   });
@@ -42,6 +44,7 @@ export async function issueMasterCertificates(paths: MachinePaths, master: Maste
   await new PkiDirectory(paths.frontProxyDir).ensure('front-proxy', frontProxyCertificate);
   await pki.ensure('etcd-client', etcdClientCertificate);
   await pki.ensure('admin', adminCertificate);
+  // This kubeconfig never has the external address, which a host behind NAT may be unable to reach.
   writeKubeconfig(paths.kubeconfig, {
     server: `https://${at(network.virtualAddress ?? address, machinePorts.api)}`,
     clusterName: clusterId,

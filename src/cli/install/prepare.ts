@@ -14,6 +14,8 @@ export interface Place {
   readonly address: string;
   /** Additional addresses of the host, for the other IP family. */
   readonly moreAddresses: readonly string[];
+  /** The host's public address behind a one-to-one NAT. */
+  readonly externalAddress?: string | undefined;
 }
 
 export interface ChosenPlace {
@@ -43,7 +45,7 @@ export function portsOf({ master, worker }: Roles): number[] {
 export async function choosePlace(
   facts: MachineFacts,
   roles: Roles,
-  asked: { readonly name?: string | undefined; readonly address?: string | undefined },
+  asked: { readonly name?: string | undefined; readonly address?: string | undefined } & Pick<Place, 'externalAddress'>,
   found?: string,
 ): Promise<ChosenPlace> {
   const name = asked.name ?? facts.hostName.toLowerCase();
@@ -53,7 +55,14 @@ export async function choosePlace(
   const busy = (listen: string) => busyPorts(address!, portsOf(roles), listen);
   const listen = (await busy(everywhere)).length === 0 ? everywhere : address!;
   if (listen !== everywhere) refuse(portsProblem(address!, await busy(listen)));
-  return { place: { name, address: address!, moreAddresses: [] }, listen };
+  const { externalAddress } = asked;
+  const place = {
+    name,
+    address: address!,
+    moreAddresses: [],
+    ...(externalAddress !== undefined && { externalAddress }),
+  };
+  return { place, listen };
 }
 
 export function sayWhereItListens({ place, listen }: ChosenPlace, { master }: Roles, progress: Progress): void {

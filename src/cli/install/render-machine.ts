@@ -69,6 +69,7 @@ export interface WorkerDescription {
   readonly name: string;
   readonly address: string;
   readonly moreAddresses: readonly string[];
+  readonly externalAddress?: string | undefined;
   readonly masters: readonly string[];
   readonly clusterDomain: string;
   readonly clusterDns: readonly string[];
@@ -95,6 +96,7 @@ export function renderWorker(paths: MachinePaths, worker: WorkerDescription): Ag
     tls: { caFile: paths.caFile, certFile: `${certificate}.crt`, keyFile: `${certificate}.key` },
     address: worker.address,
     ...(worker.moreAddresses.length > 0 && { moreAddresses: worker.moreAddresses }),
+    ...(worker.externalAddress !== undefined && { externalAddress: worker.externalAddress }),
     port: machinePorts.agent,
     runtime: {
       kind: 'containerd',

@@ -1,9 +1,10 @@
 /** Manages join tokens through the master that the administrator's kubeconfig names. */
 import { HttpsTransport } from '../../client/https-transport.ts';
 import type { ClusterAccess } from '../../client/kubeconfig.ts';
-import type { JoinRole } from '../../server/join/join-token.ts';
+import { type JoinRole, secretHash } from '../../server/join/join-token.ts';
 import { at } from '../../server/join/machine-ports.ts';
-import type { TokenDescription } from '../../server/join/types.ts';
+import { authorityProof, type PresharedToken } from '../../server/join/preshared-token.ts';
+import type { PresharedOrder, TokenDescription } from '../../server/join/types.ts';
 import { withLocalCopy } from '../../server/settings/local-copy.ts';
 import type { ReachedCluster } from '../reach/reached-cluster.ts';
 
@@ -15,6 +16,22 @@ export async function createToken(
   lifeMs: number,
 ): Promise<TokenDescription & { readonly token: string }> {
   return call(access, 'POST', path, { role, lifeMs });
+}
+
+/** `authority` is the hash of the cluster's CA. */
+export async function registerToken(access: ClusterAccess, token: PresharedToken, authority: string): Promise<void> {
+  const { id, role, secret, endsMs } = token;
+  const proof = authorityProof(token, authority);
+  const order: PresharedOrder = { id, role, endsMs, secretHash: secretHash(secret), proof };
+  await call(access, 'POST', `${path}/preshared`, order);
+}
+
+/** Returns the API's URL for people outside the cluster's network. On a master, its external address is preferred. */
+export function outsideServer(cluster: ReachedCluster, access: ClusterAccess): string {
+  const address = cluster.kind === 'machine' ? cluster.config.externalAddress : undefined;
+  return address === undefined
+    ? meetingPlace(cluster, access).server
+    : `https://${at(address, Number(new URL(access.server).port || 443))}`;
 }
 
 /**

@@ -4,6 +4,7 @@
  * anything, since the master or the pods may have run for days in between.
  */
 import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { removeDurablySync } from '../../lib/fs/durable-file.ts';
 import { readKept, writeKept } from '../../lib/fs/state-file.ts';
@@ -42,6 +43,11 @@ export class UnfinishedSetup<Plan> {
     return record?.version === 1 && record.request === this.#request ? record.plan : undefined;
   }
 
+  /** Whether any setup is unfinished, with these options or with others. */
+  get exists(): boolean {
+    return existsSync(this.#file);
+  }
+
   /** Call it before writing the configuration that makes this host a master or a worker. */
   record(plan: Plan): void {
     writeKept(this.#file, { version: 1, request: this.#request, plan } satisfies SetupRecord<Plan>);
@@ -50,13 +56,14 @@ export class UnfinishedSetup<Plan> {
 
   /**
    * Runs `action`, and removes the record on success. If a first run fails, it has reported what is left, so its record
-   * is removed too. A continued run that fails keeps the record.
+   * is removed too. A continued run that fails keeps the record, and so does an unattended run, whose repetition
+   * must not take a half-finished host for a complete one.
    */
-  async run(action: () => Promise<void>): Promise<void> {
+  async run(action: () => Promise<void>, isUnattended = false): Promise<void> {
     try {
       await action();
     } catch (error) {
-      if (this.#isRecorded) removeDurablySync(this.#file);
+      if (this.#isRecorded && !isUnattended) removeDurablySync(this.#file);
       throw error;
     }
     removeDurablySync(this.#file);

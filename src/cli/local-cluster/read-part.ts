@@ -14,10 +14,14 @@ import { CliError } from '../cli-error.ts';
 /** @throws CliError if the file holds anything but valid agent settings */
 export function readAgentSettings(file: string): AgentSettings {
   const settings = readPart<AgentSettings>('--agent-config', file, agentSettingFields);
-  const labelProblems = Object.entries(settings.labels ?? {}).map(([key, value]) => labelProblem(key, value));
-  const problem = settingsProblem(settings) ?? labelProblems.find(Boolean);
+  const problem = newSettingsProblem(settings);
   if (problem) throw new CliError(`--agent-config configuration ${file}: ${problem}`, { exitCode: 2 });
   return settings;
+}
+
+export function newSettingsProblem(settings: AgentSettings): string | undefined {
+  const labelProblems = Object.entries(settings.labels ?? {}).map(([key, value]) => labelProblem(key, value));
+  return settingsProblem(settings) ?? labelProblems.find(Boolean);
 }
 
 /** Unknown fields are errors, because the file was written for this version. @throws CliError that names the field */

@@ -140,3 +140,10 @@ test('a refusal suggests address pools for a Service without a class, but not fo
     expect(advice({ loadBalancerClass: 'trimast.io/node' })).not.toContain('loadBalancerPools');
   }
 });
+
+test('an ExternalIP is published in place of the InternalIP, in the mode that service proxies do not intercept', () => {
+  const inside = node(1, ['TCP/80']);
+  const addresses = [...inside.status!.addresses!, { type: 'ExternalIP', address: '203.0.113.1' }];
+  const { ingress } = plan(service('web', [80]), [{ ...inside, status: { ...inside.status, addresses } }]);
+  expect(ingress).toEqual([{ ip: '203.0.113.1', ipMode: 'Proxy' }]);
+});

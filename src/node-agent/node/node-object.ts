@@ -18,6 +18,7 @@ export interface NodeIdentity {
   readonly name: string;
   readonly address: string;
   readonly moreAddresses?: readonly string[] | undefined;
+  readonly externalAddress?: string | undefined;
   readonly port: number;
   readonly labels: Readonly<Record<string, string>>;
   readonly taints?: readonly Taint[];
@@ -109,6 +110,7 @@ export function nodeStatus(
   return {
     addresses: [
       ...[identity.address, ...(identity.moreAddresses ?? [])].map((address) => ({ type: 'InternalIP', address })),
+      ...(identity.externalAddress === undefined ? [] : [{ type: 'ExternalIP', address: identity.externalAddress }]),
       { type: 'Hostname', address: identity.name },
     ],
     ...withDevices(machineAmounts(identity.machine), health.devices),

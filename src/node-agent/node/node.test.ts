@@ -26,6 +26,14 @@ describe('nodeStatus', () => {
     expect(nodeObject(identity, status).metadata?.labels).toMatchObject({ 'kubernetes.io/hostname': 'n1', zone: 'z' });
   });
 
+  it('reports an external address after the internal one', () => {
+    expect(nodeStatus({ ...identity, externalAddress: '203.0.113.1' }, health, undefined, 1_000).addresses).toEqual([
+      { type: 'InternalIP', address: '192.0.2.1' },
+      { type: 'ExternalIP', address: '203.0.113.1' },
+      { type: 'Hostname', address: 'n1' },
+    ]);
+  });
+
   it('subtracts reservations and eviction thresholds from allocatable', () => {
     const reservations = { systemReserved: { cpu: '200m', memory: '1Gi' }, kubeReserved: { cpu: '300m' } };
     const machine = { ...identity.machine, maxPods: 20 };

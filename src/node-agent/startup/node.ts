@@ -102,6 +102,7 @@ function identityOf(config: AgentConfig, { machine }: NodeParts): NodeAgentOptio
     name: config.nodeName,
     address: config.address,
     moreAddresses: config.moreAddresses,
+    externalAddress: config.externalAddress,
     port: config.port,
     labels: config.labels ?? {},
     taints: parseTaints(config.taints),

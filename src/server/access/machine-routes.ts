@@ -15,6 +15,7 @@ export const machineRoutes: Readonly<Record<string, AccessRule>> = {
   'POST /trimast/leave': 'self',
   'GET /trimast/tokens': 'administrator',
   'POST /trimast/tokens': 'administrator',
+  'POST /trimast/tokens/preshared': 'administrator',
   'DELETE /trimast/tokens/*': 'administrator',
   'GET /trimast/users': 'administrator',
   'POST /trimast/users': 'administrator',

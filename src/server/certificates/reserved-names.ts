@@ -11,10 +11,12 @@ import { splitAddress } from '../load-config.ts';
 
 export type ApiNetwork = Pick<MasterConfig['network'], 'serviceCidr' | 'clusterDomain' | 'virtualAddress'>;
 
+type MasterHosts = MemberAddresses & { readonly externalAddress?: string | undefined };
+
 export interface ApiEndpoints {
   readonly network: ApiNetwork;
   readonly apiNames: readonly string[];
-  readonly masters: readonly MemberAddresses[];
+  readonly masters: readonly MasterHosts[];
   /**
    * This master's certificate. It may have names that were given only to `pki issue-master`, such as a load balancer's.
    */
@@ -77,6 +79,9 @@ function serviceRanges({ serviceCidr }: ApiNetwork): string[] {
   return serviceCidr.split(',').map((range) => range.trim());
 }
 
-function hostsOf({ apiAddress, grpcAddress, raftAddress, etcdAddress }: MemberAddresses): string[] {
-  return [apiAddress, grpcAddress, raftAddress, etcdAddress].flatMap((one) => (one ? [splitAddress(one).host] : []));
+export function hostsOf({ apiAddress, grpcAddress, raftAddress, etcdAddress, externalAddress }: MasterHosts): string[] {
+  const hosts = [apiAddress, grpcAddress, raftAddress, etcdAddress].flatMap((one) =>
+    one ? [splitAddress(one).host] : [],
+  );
+  return externalAddress === undefined ? hosts : [...hosts, externalAddress];
 }

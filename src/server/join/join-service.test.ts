@@ -18,7 +18,8 @@ import { PkiDirectory } from '../../pki/pki-directory.ts';
 import type { DirectoryMember } from '../cluster/member-directory.ts';
 import type { MasterConfig } from '../config.ts';
 import { createJoinService, type JoinService } from './join-service.ts';
-import { parseJoinToken } from './join-token.ts';
+import { formatJoinToken, parseJoinToken, secretHash } from './join-token.ts';
+import { createPresharedToken } from './preshared-token.ts';
 import { keyPurpose } from './types.ts';
 
 const hourMs = 3_600_000;
@@ -271,6 +272,66 @@ describe('a master', () => {
     members.push({ ...member(8, 'm8', '127.0.0.1'), raftAddress: `${ownHost}:${port}` });
     expect((await ask({ name: 'm8' })).body.message).toMatch(/"m8" cannot be removed: only 1 answers/);
     members.pop();
+  });
+});
+
+describe('a pre-shared token', () => {
+  const proof = 'ab'.repeat(32);
+  const token = () => createPresharedToken('worker', clock.nowMs() + hourMs);
+  const orderOf = ({ secret, ...rest }: ReturnType<typeof token>) => ({
+    ...rest,
+    secretHash: secretHash(secret),
+    proof,
+  });
+  const proofOf = async (id: string) =>
+    (await http.call('GET', `/trimast/join?token=${id}`, { as: 'none' })).body.tokenProof;
+
+  test('is registered by administrators only, repeatably, and admits a worker until it is revoked', async () => {
+    const own = token();
+    const text = formatJoinToken({ ...own, authority: 'a'.repeat(52) });
+    for (const as of ['none', 'eve', 'node1'])
+      expect((await post('tokens/preshared', orderOf(own), as)).status).toBe(403);
+    expect(await proofOf(own.id)).toBeNull();
+    for (const _ of [1, 2])
+      expect((await post('tokens/preshared', orderOf(own), 'admin')).body.endsMs).toBe(own.endsMs);
+    expect((await post('tokens/preshared', { ...orderOf(token()), id: own.id }, 'admin')).status).toBe(409);
+    expect(await proofOf(own.id)).toBe(proof);
+    expect((await http.call('GET', '/trimast/tokens')).text).not.toContain(proof);
+    expect((await enrol(text, { name: 'early', address: '10.0.0.61' })).status).toBe(200);
+    await http.call('DELETE', `/trimast/tokens/${own.id}`);
+    expect([await proofOf(own.id), (await enrol(text)).status]).toEqual([null, 401]);
+  });
+
+  test.each([{ id: '../users' }, { role: 'root' }, { secretHash: '' }, { proof: 7 }, { endsMs: 1 }, { endsMs: 9e15 }])(
+    'is refused with %j',
+    async (change) =>
+      expect((await post('tokens/preshared', { ...orderOf(token()), ...change }, 'admin')).status).toBe(400),
+  );
+});
+
+describe('an external address', () => {
+  test("of another master is in no worker's certificate, and is free again when that master is gone", async () => {
+    const master = { name: 'm20', address: '10.0.0.20', externalAddress: '203.0.113.20', machineId: '' };
+    expect((await post('join/master', { ...master, token: await tokenFor('master') })).status).toBe(200);
+    members.push(member(20, master.name, master.address));
+    const token = await tokenFor('worker');
+    const worker = { name: 'w20', address: '10.0.0.62' };
+    for (const change of [{ address: '203.0.113.20' }, { moreAddresses: ['203.0.113.20'] }])
+      expect((await enrol(token, { ...worker, ...change })).body.message).toContain('belongs to master m20');
+    const { certificate } = (await enrol(token, { ...worker, externalAddress: '203.0.113.20' })).body;
+    expect(new X509Certificate(certificate).subjectAltName).toBe('DNS:w20, IP Address:10.0.0.62');
+    const second = { ...master, name: 'm21', address: '10.0.0.63', token: await tokenFor('master') };
+    expect((await post('join/master', second)).body.message).toContain('belongs to master m20');
+    members.pop();
+    expect((await enrol(token, { ...worker, address: '203.0.113.20' })).status).toBe(200);
+  });
+
+  test('is checked before a host joins', async () => {
+    const request = { token: await tokenFor('worker'), address: ownHost, ports: [], greeting: 'g'.repeat(16) };
+    const reach = async (address: string) =>
+      (await post('join/reach', { ...request, external: { name: 'w', address } })).body;
+    expect(await reach('203.0.113.64')).toMatchObject({ acceptsExternal: true });
+    expect((await reach('10.96.0.1')).message).toContain("belongs to the cluster's Services");
   });
 });
 

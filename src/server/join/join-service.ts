@@ -19,6 +19,7 @@ import { allPodCidrs } from '../../network/range.ts';
 import { agentCertificate } from '../../pki/identities.ts';
 import { hasKey } from '../../pki/new-key.ts';
 import type { Store } from '../../store/types.ts';
+import { ExternalAddresses } from '../certificates/external-addresses.ts';
 import { lifeDays } from '../certificates/life-days.ts';
 import { reservedProblem } from '../certificates/reserved-names.ts';
 import { SigningAuthority } from '../certificates/signing-authority.ts';
@@ -29,6 +30,7 @@ import { dnsService } from '../dns-service.ts';
 import { splitAddress } from '../load-config.ts';
 import { type EmptyNodeOptions, emptyNode } from './empty-node.ts';
 import { authorityHash, joinRoles } from './join-token.ts';
+import { type ExternalClaim, externalClaimProblem } from './judge-external-address.ts';
 import { addressProblem, nameProblem, workerProblem } from './judge-machine.ts';
 import { masterMember } from './machine-ports.ts';
 import { nextMemberId } from './member-ids.ts';
@@ -41,6 +43,7 @@ import {
   type LeaveRequest,
   type MasterAnswer,
   type MasterRequest,
+  type PresharedOrder,
   type ReachAnswer,
   type ReachRequest,
   type TokenOrder,
@@ -91,11 +94,13 @@ export function createJoinService(options: JoinServiceOptions): JoinService {
 class Joining {
   readonly #options: JoinServiceOptions;
   readonly #tokens: TokenRegistry;
+  readonly #externalAddresses: ExternalAddresses;
   readonly #authority: SigningAuthority | undefined;
 
   constructor(options: JoinServiceOptions) {
     this.#options = options;
     this.#tokens = new TokenRegistry(options.store, options.clock);
+    this.#externalAddresses = new ExternalAddresses(options.store);
     this.#authority = options.config.signing && new SigningAuthority(options.config.signing);
   }
 
@@ -105,7 +110,7 @@ class Joining {
     const body = async <T>() => (await readJson(exchange)) as T;
     switch (route) {
       case 'GET /trimast/join':
-        return this.#introduction();
+        return this.#introduction(exchange.url.searchParams.get('token'));
       case 'POST /trimast/join/reach':
         return this.#reach(await body<ReachRequest>());
       case 'POST /trimast/join/worker':
@@ -116,10 +121,13 @@ class Joining {
         return this.#leave(exchange, await body<LeaveRequest>());
       case 'GET /trimast/tokens':
         requireAdministrator(exchange);
-        return { tokens: (await this.#tokens.list()).map(({ secretHash: _, ...token }) => token) };
+        return { tokens: (await this.#tokens.list()).map(({ secretHash: _, proof: _proof, ...token }) => token) };
       case 'POST /trimast/tokens':
         requireAdministrator(exchange);
         return this.#order(await body<TokenOrder>());
+      case 'POST /trimast/tokens/preshared':
+        requireAdministrator(exchange);
+        return this.#register(await body<PresharedOrder>());
       default: {
         const [, id] = /^DELETE \/trimast\/tokens\/([a-z2-7]+)$/.exec(route) ?? [];
         if (id === undefined)
@@ -131,8 +139,12 @@ class Joining {
     }
   }
 
-  #introduction(): Introduction {
-    return { nowMs: this.#options.clock.nowMs(), authorities: this.#authorities() };
+  #introduction(tokenId: string | null): Introduction {
+    return {
+      nowMs: this.#options.clock.nowMs(),
+      authorities: this.#authorities(),
+      ...(tokenId !== null && { tokenProof: this.#tokens.proofOf(tokenId) ?? null }),
+    };
   }
 
   #authorities(): string {
@@ -156,9 +168,22 @@ class Joining {
     return { token, id: record.id, role, createdMs: record.createdMs, endsMs: record.endsMs };
   }
 
-  async #reach({ token, address, ports, greeting }: ReachRequest): Promise<ReachAnswer> {
-    await this.#tokens.check(token);
+  async #register(order: PresharedOrder): Promise<object> {
+    const { id, role, createdMs, endsMs } = await this.#tokens.register(order);
+    this.#options.logger.info({ token: id, role, endsMs }, 'a pre-shared join token was registered');
+    return { id, role, createdMs, endsMs };
+  }
+
+  async #reach({ token, address, ports, greeting, external }: ReachRequest): Promise<ReachAnswer> {
+    const { role } = await this.#tokens.check(token);
     refuse(addressProblem(address));
+    if (external)
+      await this.#checkExternal({
+        name: external.name,
+        address,
+        externalAddress: external.address,
+        isMaster: role === 'master',
+      });
     if (!Array.isArray(ports) || !ports.every(isMachinePort) || typeof greeting !== 'string' || greeting.length < 16)
       throw new ApiError(
         'BadRequest',
@@ -177,7 +202,20 @@ class Joining {
       problems,
       ranges,
       encryption: network.encryption,
+      ...(external && { acceptsExternal: true }),
     };
+  }
+
+  async #checkExternal(claim: ExternalClaim): Promise<void> {
+    const { network } = this.#options.current?.() ?? this.#options.config;
+    const { items: nodes } = await this.#options.client.list<Node>(resources.nodes);
+    const problem = externalClaimProblem(claim, { network, masters: this.#masters(), nodes });
+    if (problem !== undefined) throw new ApiError('Conflict', problem);
+  }
+
+  #masters() {
+    const members = this.#options.directory.list();
+    return members.map((member) => ({ ...member, externalAddress: this.#externalAddresses.get(member.name) }));
   }
 
   async #worker(exchange: Exchange, request: WorkerRequest): Promise<WorkerAnswer> {
@@ -221,10 +259,9 @@ class Joining {
   }
 
   #refuseReserved(name: string, addresses: readonly string[]): void {
-    const { config, directory } = this.#options;
-    const { network, apiNames = [], tls } = this.#options.current?.() ?? config;
+    const { network, apiNames = [], tls } = this.#options.current?.() ?? this.#options.config;
     const certificate = new X509Certificate(readFileSync(tls.certFile));
-    const problem = reservedProblem(name, addresses, { network, apiNames, masters: directory.list(), certificate });
+    const problem = reservedProblem(name, addresses, { network, apiNames, masters: this.#masters(), certificate });
     if (problem !== undefined)
       throw new ApiError(
         'Forbidden',
@@ -240,8 +277,9 @@ class Joining {
         'Forbidden',
         'this token is only for workers: create a master token with "trimast token create --master"',
       );
-    const { name, address } = request;
+    const { name, address, externalAddress } = request;
     refuse(nameProblem(name) ?? addressProblem(address));
+    if (externalAddress !== undefined) await this.#checkExternal({ name, address, externalAddress, isMaster: true });
     const members = directory.list();
     const namesake = members.find((member) => member.name === name);
     if (namesake && (await this.#isAlive(namesake.raftAddress)))
@@ -267,6 +305,7 @@ class Joining {
     // Only registers the member. It is added to Raft later, when its process runs and requests to join.
     const unsigned = { publicKey: '', signature: '', sequence: 0 };
     await registry.save({ etcdAddress: '', ...member, ...unsigned }, () => undefined);
+    await this.#externalAddresses.set(name, externalAddress);
     logger.info({ master: name, id, address, token: token.id }, 'a machine is joining as a master');
     const others = this.#voters().map(({ learner: _, etcdAddress, ...other }) => ({
       ...other,

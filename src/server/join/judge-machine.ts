@@ -63,6 +63,6 @@ function addressesOf({ status }: Node): string[] {
   return (status?.addresses ?? []).filter(({ type }) => type === 'InternalIP').map(({ address }) => address);
 }
 
-function isReady({ status }: Node): boolean {
+export function isReady({ status }: Node): boolean {
   return status?.conditions?.some(({ type, status: state }) => type === 'Ready' && state === 'True') ?? false;
 }

@@ -9,6 +9,7 @@ import type { MasterAnswer, SharedFile } from './types.ts';
 
 const ownFields: ReadonlySet<string> = new Set<keyof MasterConfig>([
   ...(['name', 'memberId', 'found', 'join', 'identityKeyFile', 'dataDir', 'listen', 'members', 'tls', 'user'] as const),
+  'externalAddress',
 ]);
 
 /** Returns the configuration directory, which is the parent of the certificate directory. */

@@ -10,9 +10,11 @@ import {
   formatJoinToken,
   isSecretOf,
   type JoinRole,
+  joinRoles,
   parseJoinToken,
   secretHash,
 } from './join-token.ts';
+import type { PresharedOrder } from './types.ts';
 
 const prefix = '/registry/trimast/join-tokens/';
 /** The limit of stored tokens. Expired ones are deleted to make room. */
@@ -31,6 +33,8 @@ export interface TokenRecord {
   readonly secretHash: string;
   readonly createdMs: number;
   readonly endsMs: number;
+  /** Only for a pre-shared token: see `preshared-token.ts`. */
+  readonly proof?: string;
 }
 
 export class TokenRegistry {
@@ -47,6 +51,39 @@ export class TokenRegistry {
    * @throws ApiError for an invalid lifetime or too many tokens
    */
   async create(role: JoinRole, lifeMs: number, authority: string): Promise<{ token: string; record: TokenRecord }> {
+    const token = createJoinToken(role, authority);
+    const record = await this.#add({ id: token.id, role, secretHash: secretHash(token.secret) }, lifeMs);
+    return { token: formatJoinToken(token), record };
+  }
+
+  /**
+   * Stores a pre-shared token, unless it is stored already.
+   * @throws ApiError for an invalid order, an ID that another token has, or too many tokens
+   */
+  async register({ id, role, secretHash: hash, endsMs, proof }: PresharedOrder): Promise<TokenRecord> {
+    const isDigest = (text: unknown) => typeof text === 'string' && /^[0-9a-f]{64}$/.test(text);
+    const isId = typeof id === 'string' && /^[a-z2-7]{8}$/.test(id);
+    if (!isId || !joinRoles.includes(role) || !isDigest(hash) || !isDigest(proof) || !Number.isSafeInteger(endsMs))
+      throw new ApiError(
+        'BadRequest',
+        "a pre-shared token needs an ID, a role, an expiry, its secret's hash and a proof",
+      );
+    await this.#store.linearizable();
+    const known = this.#get(id);
+    if (!known) return this.#add({ id, role, secretHash: hash, endsMs, proof }, endsMs - this.#clock.nowMs());
+    if (known.secretHash === hash && known.role === role) return known;
+    throw new ApiError('Conflict', `another token has the ID ${id}: generate a new token`);
+  }
+
+  /** Returns the proof of a pre-shared token. It reads only this replica, because the caller is anonymous. */
+  proofOf(id: string): string | undefined {
+    return this.#get(id)?.proof;
+  }
+
+  async #add(
+    token: Omit<TokenRecord, 'createdMs' | 'endsMs'> & { endsMs?: number },
+    lifeMs: number,
+  ): Promise<TokenRecord> {
     if (!(lifeMs > 0 && lifeMs <= longestLifeMs))
       throw new ApiError('BadRequest', "a token's lifetime must be positive and at most a year");
     await this.#store.linearizable();
@@ -60,17 +97,15 @@ export class TokenRegistry {
     // Fewer than `maxTokens` are valid and they are sorted last, so the surplus contains only expired tokens.
     const surplus = all.length + 1 - maxTokens;
     const forgotten = all.filter(({ endsMs }, index) => index < surplus || endsMs + rememberedMs < nowMs);
-    const token = createJoinToken(role, authority);
-    const { id, secret } = token;
-    const record = { id, role, secretHash: secretHash(secret), createdMs: nowMs, endsMs: nowMs + lifeMs };
+    const record = { ...token, createdMs: nowMs, endsMs: token.endsMs ?? nowMs + lifeMs };
     await this.#store.transact({
       compare: [],
       success: [
-        { type: 'put', key: prefix + id, value: Buffer.from(JSON.stringify(record)) },
+        { type: 'put', key: prefix + token.id, value: Buffer.from(JSON.stringify(record)) },
         ...forgotten.map((old) => ({ type: 'delete', key: prefix + old.id }) as const),
       ],
     });
-    return { token: formatJoinToken(token), record };
+    return record;
   }
 
   /** Returns the tokens that have not expired. */
@@ -95,8 +130,7 @@ export class TokenRegistry {
     const token = typeof text === 'string' ? parseJoinToken(text) : undefined;
     if (!token) throw refused('this is not a valid join token');
     await this.#store.linearizable();
-    const item = this.#store.get(prefix + token.id);
-    const record = item && (JSON.parse(Buffer.from(item.value).toString('utf8')) as TokenRecord);
+    const record = this.#get(token.id);
     if (!record)
       throw refused(
         'this cluster does not know the token: it was revoked, expired long ago, or is mistyped',
@@ -107,6 +141,11 @@ export class TokenRegistry {
     if (record.endsMs <= this.#clock.nowMs())
       throw refused(`the token expired at ${new Date(record.endsMs).toISOString()}`, record.role);
     return record;
+  }
+
+  #get(id: string): TokenRecord | undefined {
+    const item = this.#store.get(prefix + id);
+    return item && (JSON.parse(Buffer.from(item.value).toString('utf8')) as TokenRecord);
   }
 
   #all(): TokenRecord[] {

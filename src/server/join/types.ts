@@ -11,6 +11,11 @@ export interface Introduction {
   readonly nowMs: number;
   /** The CA certificates in PEM format. There are several during a rotation. */
   readonly authorities: string;
+  /**
+   * With the query `token=ID`: the proof of that pre-shared token (see `preshared-token.ts`), or null if there is
+   * none. Masters of earlier versions do not send it.
+   */
+  readonly tokenProof?: string | null;
 }
 
 interface WithToken {
@@ -23,6 +28,8 @@ export interface ReachRequest extends WithToken {
   readonly ports: readonly number[];
   /** The text that the host sends on each port, so that no other listener is mistaken for it. */
   readonly greeting: string;
+  /** The host's name and external address, if the master is to check that address. */
+  readonly external?: { readonly name: string; readonly address: string } | undefined;
 }
 export interface ReachAnswer {
   /** The host of the master that ran the check. */
@@ -33,6 +40,8 @@ export interface ReachAnswer {
   readonly ranges?: { readonly podCidr: string; readonly serviceCidr: string };
   /** The cluster's `network.encryption`. */
   readonly encryption?: string | undefined;
+  /** Set if the request's external address was checked. Masters of earlier versions ignore that address. */
+  readonly acceptsExternal?: true;
 }
 
 export interface JoiningMachine {
@@ -66,7 +75,9 @@ export interface WorkerAnswer {
 }
 
 /** The request of `POST /trimast/join/master`. */
-export interface MasterRequest extends WithToken, JoiningMachine {}
+export interface MasterRequest extends WithToken, JoiningMachine {
+  readonly externalAddress?: string | undefined;
+}
 export interface MasterAnswer {
   /** The new master's registered entry. The master is added to Raft only when it requests to join. */
   readonly member: MasterMember;
@@ -125,6 +136,14 @@ export interface LeaveAnswer {
 export interface TokenOrder {
   readonly role: JoinRole;
   readonly lifeMs: number;
+}
+/** The request of `POST /trimast/tokens/preshared`. It can be repeated, and does not contain the secret. */
+export interface PresharedOrder {
+  readonly id: string;
+  readonly role: JoinRole;
+  readonly secretHash: string;
+  readonly endsMs: number;
+  readonly proof: string;
 }
 export interface TokenDescription {
   readonly id: string;

@@ -14,6 +14,7 @@ import { CertificateApi } from '../certificates/certificate-api.ts';
 import { addCertificateMetrics } from '../certificates/certificate-metrics.ts';
 import { CertificateRegistry } from '../certificates/certificate-registry.ts';
 import { expectedMembers, masterPrefix } from '../certificates/expected-members.ts';
+import { ExternalAddresses } from '../certificates/external-addresses.ts';
 import { CertificateLoop } from '../certificates/leader-loop.ts';
 import { lifeDays } from '../certificates/life-days.ts';
 import { CertificateRenewer } from '../certificates/renewer.ts';
@@ -50,6 +51,8 @@ export function careForCertificates(
   const front = config.frontProxy && frontProxyAuthority(config.frontProxy);
   const days = lifeDays(config);
   const others = () => directory.others().map(({ grpcAddress }) => grpcAddress);
+  const externalAddresses = new ExternalAddresses(store);
+  let formerAddresses: readonly string[] = [];
   const caretaker =
     signing &&
     new CertificateRenewer({
@@ -59,9 +62,17 @@ export function careForCertificates(
         return [...own, ...shared];
       },
       get retiredNames() {
-        return certificateNames(settings).retired;
+        return [...certificateNames(settings).retired, ...formerAddresses];
       },
     });
+  /** Renewal comes first, because it must work without a quorum. */
+  const renew = async (renewer: CertificateRenewer) => {
+    await renewer.look();
+    await externalAddresses.set(config.name, config.externalAddress, (former) => {
+      formerAddresses = [former];
+      return renewer.look();
+    });
+  };
   const expected = (asked: ApiClient) => expectedMembers(asked, directory, registry.list(), Date.now());
   addCertificateMetrics(metrics, registry, config.tls.caFile);
 
@@ -93,7 +104,7 @@ export function careForCertificates(
       },
     }),
     start() {
-      if (caretaker) void repeat(() => caretaker.look(), ending);
+      if (caretaker) void repeat(() => renew(caretaker), ending);
       else {
         const stop = keepCertificates({ identities: [config.tls], masters: others, logger });
         ending.addEventListener('abort', stop, { once: true });
