@@ -2,7 +2,7 @@
 import type { AgentSettings } from '../node-agent/config.ts';
 import { labelProblem, parseTaints } from '../node-agent/node/registration.ts';
 import { CliError } from './cli-error.ts';
-import { readAgentSettings } from './local-cluster/read-part.ts';
+import { readAgentSettings } from './host/read-part.ts';
 
 export interface NodeOptions {
   /** The path of an agent settings file. */

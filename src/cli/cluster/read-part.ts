@@ -1,2 +1,2 @@
-/** @deprecated A released import path. Use src/cli/local-cluster/read-part.ts. */
-export * from '../local-cluster/read-part.ts';
+/** @deprecated A released import path. Use src/cli/host/read-part.ts. */
+export * from '../host/read-part.ts';

@@ -7,6 +7,7 @@ import { CliError } from '../cli-error.ts';
 import { checkEncryption } from '../host/check-encryption.ts';
 import { detectRuntime } from '../host/detect-runtime.ts';
 import { occupiedRanges } from '../host/namespaces.ts';
+import { readAgentSettings, readPart } from '../host/read-part.ts';
 import {
   applyScheduleOptions,
   defaultBackup,
@@ -16,7 +17,6 @@ import {
 import { clusterExists, loadCluster, saveCluster } from './cluster-file.ts';
 import { ignoredOptionsWarning } from './ignored-options.ts';
 import type { ClusterPaths } from './paths.ts';
-import { readAgentSettings, readPart } from './read-part.ts';
 import { type Cluster, type IpFamilies, ipFamilies, membersOfKind, planCluster, portBlocks } from './topology.ts';
 
 export interface ClusterRequest extends ScheduleOptions {

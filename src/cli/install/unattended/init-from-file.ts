@@ -10,7 +10,7 @@ import { type PresharedToken, parsePresharedToken } from '../../../server/join/p
 import { splitAddress } from '../../../server/load-config.ts';
 import { CliError, describeError } from '../../cli-error.ts';
 import { accessTo, type InitOptions, init } from '../../commands/init.ts';
-import { readPart } from '../../local-cluster/read-part.ts';
+import { readPart } from '../../host/read-part.ts';
 import { Progress } from '../../progress.ts';
 import { listMembers } from '../call-masters.ts';
 import { readFacts } from '../facts.ts';

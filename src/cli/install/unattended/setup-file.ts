@@ -8,7 +8,7 @@ import { isSameAddress } from '../../../server/certificates/reserved-names.ts';
 import { parseJoinToken } from '../../../server/join/join-token.ts';
 import { parsePresharedToken } from '../../../server/join/preshared-token.ts';
 import { CliError } from '../../cli-error.ts';
-import { newSettingsProblem, readPart } from '../../local-cluster/read-part.ts';
+import { newSettingsProblem, readPart } from '../../host/read-part.ts';
 import { parseLife } from '../token-life.ts';
 
 export interface ClusterSection {
