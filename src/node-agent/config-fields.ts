@@ -409,6 +409,7 @@ export const agentFields = {
   imageRegistries: {
     type: 'list',
     of: { type: 'address' },
+    default: 'none',
     meaning:
       'More addresses of the built-in registry, such as a load balancer. The masters, the virtual IP and `apiNames` are always included. Pods pull from these with their service accounts.',
   },
