@@ -2,7 +2,10 @@
  * A machine's disk as an ext4 image, on which a power cut loses what was not synced. `boot.sh` mounts the image inside
  * the machine's mount namespace, so the mount and its loop device end with the machine.
  */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { must, run } from './run.ts';
 
@@ -11,7 +14,8 @@ const imageBytes = 32 * 2 ** 30;
 const releaseTimeoutMs = 60_000;
 
 /**
- * A Perl script that simulates the power cut. Arguments: PID DEVICE VOLUME_DEVICE...
+ * A Perl script that simulates the power cut. Arguments: PID DEVICE VOLUME_DEVICE... It closes its standard output when
+ * it is ready, and cuts when its standard input ends.
  *
  * EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH drops the page cache and the open journal transaction. It must
  * precede the kill of the machine's first process, because unmounting syncs. Each volume then gets FITHAW, because a
@@ -22,6 +26,8 @@ const cutPower = `
   my ($pid, $device, @volumeDevices) = @ARGV;
   open(my $disk, '<', "/proc/$pid/root/var/lib") or exit;
   (stat $disk)[0] == (stat $device)[6] or die "/var/lib of process $pid is not on $device\\n";
+  close STDOUT;
+  <STDIN>;
   open(my $mounts, '<', "/proc/$pid/mounts") or exit;
   my @volumes;
   for (<$mounts>) {
@@ -42,10 +48,22 @@ export async function makeDiskImage(image: string, content: string): Promise<voi
   renameSync(making, image);
 }
 
-/** Stops all writes to the image, and kills the machine's first process. */
-export async function cutDiskImage(image: string, firstPid: number): Promise<void> {
-  for (const device of await devicesOf(image))
-    await must('perl', ['-e', cutPower, String(firstPid), device, ...(await devicesOn(device))]);
+/**
+ * Stops all writes to the image, and kills the machine's first process. The cut is prepared before `moment` is called,
+ * and follows as soon as its promise settles.
+ */
+export async function cutDiskImage(image: string, firstPid: number, moment: () => Promise<unknown>): Promise<void> {
+  const [device] = await devicesOf(image);
+  if (device === undefined) return void (await moment());
+  const perl = spawn('perl', ['-e', cutPower, String(firstPid), device, ...(await devicesOn(device))]);
+  // The script exits without reading its input if the machine has already stopped.
+  perl.stdin.on('error', () => undefined);
+  const ended = Promise.all([once(perl, 'close'), text(perl.stderr)]);
+  await text(perl.stdout);
+  const cut = moment().finally(() => perl.stdin.end());
+  const [[[code], errors]] = await Promise.all([ended, cut.catch(() => undefined)]);
+  if (code !== 0) throw new Error(`the power cut of ${image} failed: ${errors}`);
+  await cut;
 }
 
 /**

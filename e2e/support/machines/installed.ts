@@ -4,25 +4,40 @@ import { join } from 'node:path';
 import { waitFor } from '../cluster.ts';
 import { copyPackages } from '../packages.ts';
 import type { Machine } from './machine.ts';
-import { MachineSet } from './machine-set.ts';
+import { MachineSet, type SetOptions } from './machine-set.ts';
 import { makeWorkerRoot } from './masters.ts';
 import { must } from './run.ts';
 
-export async function makeInstalledMachines(folder: string, names: readonly string[]): Promise<MachineSet> {
+interface InstalledOptions extends Pick<SetOptions, 'hostFolders' | 'losesUnsyncedWrites'> {
+  /** Further Debian packages for the machines. */
+  readonly packages?: readonly string[];
+}
+
+/** The packages of `copyPackages` are left in the subdirectory `out` of `folder`. */
+export async function makeInstalledMachines(
+  folder: string,
+  names: readonly string[],
+  { packages = [], ...options }: InstalledOptions = {},
+): Promise<MachineSet> {
   const [root, out] = [join(folder, 'root'), join(folder, 'out')];
-  await Promise.all([makeWorkerRoot(root, ['systemd', 'systemd-sysv']), copyPackages(out)]);
+  await Promise.all([makeWorkerRoot(root, ['systemd', 'systemd-sysv', ...packages]), copyPackages(out)]);
   const archive = join(out, readdirSync(out).find((name) => name.endsWith('.tar.gz'))!);
   const unpack = `mkdir -p "$1/opt/trimast" && tar -C "$1/opt/trimast" --strip-components=1 -xzf "$2"
     ln -s /opt/trimast/trimast "$1/usr/bin/trimast"`;
   await must('sh', ['-ec', unpack, 'sh', root, archive]);
-  const machines = await MachineSet.create(join(folder, 'set'), { names, root, init: '/sbin/init' });
-  for (const machine of machines.machines)
-    await waitFor(
-      'systemd',
-      async () => (await machine.run('systemctl', 'is-active', 'basic.target')).code === 0,
-      120_000,
-    );
+  const machines = await MachineSet.create(join(folder, 'set'), { names, root, init: '/sbin/init', ...options });
+  await Promise.all(machines.machines.map(bootSystemd));
   return machines;
+}
+
+/** Powers the machine on, unless it is on, and waits for systemd. */
+export async function bootSystemd(machine: Machine): Promise<void> {
+  await machine.powerOn();
+  await waitFor(
+    'systemd',
+    async () => (await machine.run('systemctl', 'is-active', 'basic.target')).code === 0,
+    120_000,
+  );
 }
 
 /** Returns the user of the running master, and its capability bounding set as a hexadecimal mask. */

@@ -110,6 +110,18 @@ export class MachineSet {
     return ['nsenter', `--net=/run/netns/${this.id}`, ...command];
   }
 
+  /** Cuts the power of all machines within milliseconds of each other. */
+  async powerOff(): Promise<void> {
+    const { machines } = this;
+    const allPrepared = Promise.withResolvers<void>();
+    let preparing = machines.length;
+    const moment = () => {
+      if (--preparing === 0) allPrepared.resolve();
+      return allPrepared.promise;
+    };
+    await Promise.all(machines.map((machine) => machine.powerOff(moment).finally(allPrepared.resolve)));
+  }
+
   /** Powers off all machines, and deletes their disks and the network. */
   async remove(): Promise<void> {
     await Promise.all(this.machines.map((machine) => machine.powerOff()));

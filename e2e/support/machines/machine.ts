@@ -40,8 +40,8 @@ export interface MachineOptions {
   /** The content of /etc/hosts. */
   readonly hosts: string;
   /**
-   * Whether the disk is an ext4 image that loses unsynced writes at power-off (see `disk-image.ts`). The host cannot
-   * access the files in such an image.
+   * Whether the disk is an ext4 image that loses unsynced writes at power-off (see `disk-image.ts`). The host can
+   * access the files in such an image only through `hostPath`.
    */
   readonly losesUnsyncedWrites: boolean;
 }
@@ -105,13 +105,13 @@ export class Machine {
 
   /**
    * Kills all processes at once. The disk is kept, but with `losesUnsyncedWrites` it loses the writes that were not
-   * synced.
+   * synced. `moment` is called once the cut is prepared, and the power goes as soon as its promise resolves.
    */
-  async powerOff(): Promise<void> {
+  async powerOff(moment: () => Promise<unknown> = async () => undefined): Promise<void> {
     const first = this.#first();
     const isImage = existsSync(this.#image);
     try {
-      if (first && isImage) await cutDiskImage(this.#image, first);
+      await (first && isImage ? cutDiskImage(this.#image, first, moment) : moment());
     } finally {
       this.#kill();
     }
@@ -139,6 +139,11 @@ export class Machine {
   /** The host path of the machine's network namespace. Valid while the machine is on. */
   get networkNamespace(): string {
     return `/proc/${this.#first()}/ns/net`;
+  }
+
+  /** Returns the host path of a path in the machine, for cheap polling. Valid while the machine is on. */
+  hostPath(path: string): string {
+    return `/proc/${this.#first()}/root${path}`;
   }
 
   /** Disconnects the network without closing any connection. */

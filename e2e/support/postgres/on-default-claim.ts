@@ -3,9 +3,10 @@ import { postgresImage, postgresUser } from './image.ts';
 
 const data = '/data/db';
 const start = `if [ ! -s ${data}/begun ]; then
-  initdb -D ${data} -U postgres -A trust --no-locale -E UTF8 || exit 1
+  initdb -D ${data} -U postgres -A trust --no-locale -E UTF8 --no-sync || exit 1
   echo 'host all all all trust' >>${data}/pg_hba.conf
   echo yes >${data}/begun
+  initdb -D ${data} --sync-only || exit 1
 fi
 exec postgres -D ${data} -c listen_addresses='*' -c unix_socket_directories=/tmp`;
 
