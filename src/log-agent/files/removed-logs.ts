@@ -31,7 +31,8 @@ export class RemovedLogs {
   async take(folder: string, pod: LoggedPod, nowMs: number): Promise<RemovedLog | undefined> {
     if (!(await stat(folder).catch(() => undefined))) return undefined;
     await mkdir(this.#root, { recursive: true, mode: 0o755 });
-    await writeFile(join(folder, podFile), JSON.stringify({ version: 1, pod, removedAtMs: nowMs }));
+    // Synced, because `list` deletes logs whose pod.json a power cut has emptied.
+    await writeFile(join(folder, podFile), JSON.stringify({ version: 1, pod, removedAtMs: nowMs }), { flush: true });
     // The timestamp keeps the name unique, because a static pod is recreated with the same UID.
     const target = join(this.#root, `${basename(folder)}_${nowMs}`);
     await rename(folder, target);
