@@ -1,13 +1,15 @@
-/** Tests the names under which images are imported, against a fake containerd. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+/** Tests the names under which images are imported, and the order of the steps, against a fake containerd. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Content } from '../../gen/containerd/services/content/v1/content_pb.ts';
+import { Diff } from '../../gen/containerd/services/diff/v1/diff_pb.ts';
 import { Images } from '../../gen/containerd/services/images/v1/images_pb.ts';
 import { Leases } from '../../gen/containerd/services/leases/v1/leases_pb.ts';
-import { ImageService } from '../../gen/runtime/v1/api_pb.ts';
+import { Snapshots } from '../../gen/containerd/services/snapshots/v1/snapshots_pb.ts';
+import { ImageService, RuntimeService } from '../../gen/runtime/v1/api_pb.ts';
 import { methodDefinition } from '../../lib/grpc/service.ts';
 import { buildImage } from './build-image.ts';
 import { importImage } from './import-image.ts';
@@ -70,4 +72,40 @@ it('imports images under the normalized names that pods look up', async () => {
   expect(await importImage(socket, archive, ['docker.io/thing'])).toEqual(['docker.io/library/thing:latest']);
   await importImage(socket, archive, ['index.docker.io/user/app:1', 'registry.example/a/b']);
   expect(stored).toEqual(['docker.io/library/thing:latest', 'docker.io/user/app:1', 'registry.example/a/b:latest']);
+});
+
+/** Makes the fake containerd unpack layers. Returns the names that were stored at each commit of a layer. */
+function serveSnapshots(): string[][] {
+  const storedAtCommits: string[][] = [];
+  const source = join(folder, 'layer');
+  mkdirSync(source);
+  const respond =
+    <Request>(response: (request: Request) => object): grpc.handleUnaryCall<Request, object> =>
+    ({ request }, callback) =>
+      callback(null, response(request));
+  const { stat, prepare, commit } = Snapshots.method;
+  const methods = { status: RuntimeService.method.status, apply: Diff.method.apply, stat, prepare, commit };
+  server.addService(
+    Object.fromEntries(Object.entries(methods).map(([name, method]) => [name, methodDefinition(method)])),
+    {
+      status: respond(() => ({})),
+      stat: (_call: unknown, callback: grpc.sendUnaryData<object>) => callback({ code: grpc.status.NOT_FOUND }),
+      prepare: respond(() => ({ mounts: [{ type: 'bind', source }] })),
+      apply: respond(({ diff }: { diff: { digest: string } }) => ({ applied: { digest: diff.digest } })),
+      commit: respond(() => {
+        storedAtCommits.push([...stored]);
+        return {};
+      }),
+    },
+  );
+  return storedAtCommits;
+}
+
+it('gives an image its name only after its layers are unpacked and synced', async () => {
+  const storedAtCommits = serveSnapshots();
+  const archive = join(folder, 'image.tar');
+  writeFileSync(archive, buildImage({ reference: 'a', files: [{ kind: 'file', name: 'a', data: Buffer.from('a') }] }));
+  await importImage(socket, archive, ['registry.example/a']);
+  expect(storedAtCommits).toEqual([[]]);
+  expect(stored).toEqual(['registry.example/a:latest']);
 });

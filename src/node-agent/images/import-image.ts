@@ -1,7 +1,7 @@
 /**
  * Imports an image archive into containerd through its gRPC API: blobs into the content store under a lease (so that
- * garbage collection leaves them alone until an image refers to them), then the images, which are unpacked. Importing
- * the same archive twice changes nothing.
+ * garbage collection leaves them alone until an image refers to them), then the unpacked layers, then the images.
+ * Importing the same archive twice changes nothing.
  */
 import { randomUUID } from 'node:crypto';
 import * as grpc from '@grpc/grpc-js';
@@ -42,6 +42,8 @@ export async function importImage(
       const images = containerdClient(Images, containerdSocket, { leaseId });
       try {
         for (const blob of archive.blobs) await storeBlob(content, archive, blob, leaseId);
+        // The names come last. containerd would unpack a named image for the first pod, without syncing its files.
+        for (const { target } of wanted) await unpackImage(containerdSocket, leaseId, archive, target);
         for (const image of wanted) await storeImage(images, image.name, image.target);
       } finally {
         content.close();
@@ -51,7 +53,6 @@ export async function importImage(
         containerdSocket,
         wanted.map((image) => image.name),
       );
-      for (const { name } of wanted) await unpackImage(containerdSocket, leaseId, archive, name);
     });
     return wanted.map((image) => image.name);
   } finally {

@@ -7,7 +7,7 @@ import * as grpc from '@grpc/grpc-js';
 import { Content } from '../../gen/containerd/services/content/v1/content_pb.ts';
 import { Diff } from '../../gen/containerd/services/diff/v1/diff_pb.ts';
 import { type Mount, Snapshots } from '../../gen/containerd/services/snapshots/v1/snapshots_pb.ts';
-import { ImageService, RuntimeService } from '../../gen/runtime/v1/api_pb.ts';
+import { RuntimeService } from '../../gen/runtime/v1/api_pb.ts';
 import { syncTree } from '../../lib/fs/sync-tree.ts';
 import { containerdClient, grpcCode } from '../runtime/containerd-client.ts';
 import type { Descriptor, ImageArchive } from './image-archive.ts';
@@ -17,15 +17,42 @@ const applyTimeoutMs = 30 * 60_000;
 /** The only snapshotter that the agent unpacks for. Its mounts name a directory that the agent can sync. */
 const snapshotter = 'overlayfs';
 
+const maxJsonBytes = 8 * 2 ** 20;
+const imageConfigType = /\.(container\.image|image\.config)\.v1\+json$/;
+const hostArchitecture = process.arch === 'x64' ? 'amd64' : process.arch;
+
+interface Manifest {
+  readonly manifests: readonly Descriptor[];
+  readonly config: Descriptor;
+  readonly layers: readonly Descriptor[];
+}
+
+interface ImageConfig {
+  readonly os: string;
+  readonly architecture: string;
+  readonly rootfs: { readonly diff_ids?: readonly string[] };
+}
+
+interface RootFileSystem {
+  readonly configDigest: string;
+  readonly layers: readonly Descriptor[];
+  /** The digests of the uncompressed layers. */
+  readonly diffIds: readonly string[];
+}
+
 const within = (ms: number) => ({ deadline: Date.now() + ms });
 
 /**
- * Unpacks the image `name`, which must already be visible to CRI and consist of the blobs in `archive`. If containerd
+ * Unpacks the image `target` for this host's platform. The blobs of `archive` must already be stored. If containerd
  * uses another snapshotter or cannot apply a layer, unpacking is left to the image's first use, where the pod reports
  * any error. @throws Error when another call to containerd or the sync fails
  */
-export async function unpackImage(socket: string, leaseId: string, archive: ImageArchive, name: string): Promise<void> {
-  const images = containerdClient(ImageService, socket);
+export async function unpackImage(
+  socket: string,
+  leaseId: string,
+  archive: ImageArchive,
+  target: Descriptor,
+): Promise<void> {
   const runtime = containerdClient(RuntimeService, socket);
   const snapshots = containerdClient(Snapshots, socket, { leaseId });
   const diff = containerdClient(Diff, socket, { leaseId });
@@ -51,17 +78,7 @@ export async function unpackImage(socket: string, leaseId: string, archive: Imag
     return true;
   }
 
-  try {
-    const request = { image: { image: name }, verbose: true };
-    const status = await images
-      .unary(ImageService.method.imageStatus, request, within(callTimeoutMs))
-      .catch(unless(grpc.status.UNIMPLEMENTED));
-    const diffIds: string[] = JSON.parse(status?.info.info ?? '{}').imageSpec?.rootfs?.diff_ids ?? [];
-    const configDigest = status?.image?.id ?? '';
-    const layers = await layersOf(archive, configDigest);
-    if (diffIds.length === 0 || layers.length !== diffIds.length) return;
-    const { info } = await runtime.unary(RuntimeService.method.status, { verbose: true }, within(callTimeoutMs));
-    if ((JSON.parse(info.config ?? '{}').containerd?.snapshotter ?? snapshotter) !== snapshotter) return;
+  async function unpack({ configDigest, layers, diffIds }: RootFileSystem): Promise<void> {
     const chain = chainIds(diffIds);
     for (const [at, layer] of layers.entries())
       if (!(await unpackLayer(layer, diffIds[at]!, chain[at - 1] ?? '', chain[at]!))) return;
@@ -74,8 +91,17 @@ export async function unpackImage(socket: string, leaseId: string, archive: Imag
       },
       within(callTimeoutMs),
     );
+  }
+
+  try {
+    const status = await runtime
+      .unary(RuntimeService.method.status, { verbose: true }, within(callTimeoutMs))
+      .catch(unless(grpc.status.UNIMPLEMENTED));
+    if (!status) return;
+    if ((JSON.parse(status.info.config ?? '{}').containerd?.snapshotter ?? snapshotter) !== snapshotter) return;
+    for (const root of await rootFileSystemsOf(archive, target)) await unpack(root);
   } finally {
-    for (const client of [images, runtime, snapshots, diff, content]) client.close();
+    for (const client of [runtime, snapshots, diff, content]) client.close();
   }
 }
 
@@ -89,14 +115,25 @@ function chainIds(diffIds: readonly string[]): string[] {
   return chain;
 }
 
-/**
- * Returns the layers of the manifest that references `configDigest`, which is the configuration of the platform that
- * CRI chose.
- */
-async function layersOf(archive: ImageArchive, configDigest: string): Promise<readonly Descriptor[]> {
-  const manifest = archive.blobs.find(({ gcLabels }) => Object.values(gcLabels).includes(configDigest));
-  if (!manifest) return [];
-  return JSON.parse(Buffer.concat(await Array.fromAsync(archive.read(manifest, 0))).toString()).layers ?? [];
+/** Returns the root file systems below a manifest or an index that are in the archive and fit this host. */
+async function rootFileSystemsOf(archive: ImageArchive, target: Descriptor): Promise<RootFileSystem[]> {
+  if (!/manifest|index/.test(target.mediaType)) return [];
+  const { manifests, config, layers = [] } = await readJson<Manifest>(archive, target);
+  if (manifests) return (await Promise.all(manifests.map((child) => rootFileSystemsOf(archive, child)))).flat();
+  if (!config || !imageConfigType.test(config.mediaType)) return [];
+  const { os, architecture, rootfs } = await readJson<ImageConfig>(archive, config);
+  const diffIds = rootfs?.diff_ids ?? [];
+  const fits = (os || 'linux') === 'linux' && (architecture || hostArchitecture) === hostArchitecture;
+  return fits && diffIds.length > 0 && diffIds.length === layers.length
+    ? [{ configDigest: config.digest, layers, diffIds }]
+    : [];
+}
+
+/** Returns an empty object for a blob that is not in the archive, such as the manifest of another platform. */
+async function readJson<T>(archive: ImageArchive, { digest }: Descriptor): Promise<Partial<T>> {
+  const blob = archive.blobs.find(({ descriptor }) => descriptor.digest === digest);
+  if (!blob || blob.descriptor.size > maxJsonBytes) return {};
+  return JSON.parse(Buffer.concat(await Array.fromAsync(archive.read(blob, 0))).toString());
 }
 
 /**
