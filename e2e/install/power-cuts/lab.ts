@@ -17,7 +17,7 @@ import type { MachineSet } from '../../support/machines/machine-set.ts';
 import type { Tunnel } from '../../support/machines/tunnel.ts';
 import { contentOf } from './cut.ts';
 
-export const timeoutMs = 180_000;
+export const timeoutMs = 150_000;
 export const namespace = 'default';
 /** Pods leave their results in this directory. It is in memory, so a result is never older than the last boot. */
 const notes = '/run/notes';
@@ -29,7 +29,7 @@ fi; sha256sum </data/file`;
 export const checksumOf = (data: string | Buffer): string => `${createHash('sha256').update(data).digest('hex')}  -\n`;
 
 export interface PodOptions {
-  readonly image?: string;
+  readonly image?: string | undefined;
   readonly node?: Machine;
   /** The source of the volume that is mounted at /data. */
   readonly data?: object;
@@ -42,6 +42,8 @@ export class Lab {
   readonly shared: string;
   /** The acknowledged objects: each name has a ConfigMap and a Secret with this value. */
   objects = new Map<string, string>();
+  /** The image that was loaded last, and the checksum of its file /payload. */
+  loaded: { readonly image: string; readonly checksum: string } | undefined;
   /** The checksum of the data on the volume of the pod `keeper`, which runs through all cuts. */
   #volumeChecksum: string | undefined;
   /** Whether the cluster is as `ensureCluster` leaves it. */
@@ -85,6 +87,7 @@ export class Lab {
     this.#isLiving = false;
     this.objects = new Map();
     this.#volumeChecksum = undefined;
+    this.loaded = undefined;
     for (const { name } of this.machines.machines) if (name !== 'm1') await this.machines.takeOut(name);
     await this.m1.burn();
     await bootSystemd(this.m1);
@@ -186,11 +189,13 @@ export class Lab {
     }
   }
 
-  /** Checks the acknowledged objects and the volume's data, and that a new pod starts on `node` and reads a Secret. */
+  /** Checks the objects, the volume and the loaded image, and that a new pod starts on `node` and reads a Secret. */
   async expectIntact(node = this.m1): Promise<void> {
     await this.expectObjects();
     const { name, value } = await this.addObjects();
-    expect(await this.runPod('cat /data/value', { node, data: { secret: { secretName: name } } })).toBe(value);
+    const { image, checksum = '' } = (node === this.m1 && this.loaded) || {};
+    const script = 'cat /data/value; [ ! -e /payload ] || sha256sum </payload';
+    expect(await this.runPod(script, { node, image, data: { secret: { secretName: name } } })).toBe(value + checksum);
     if (this.#volumeChecksum !== undefined) expect(await this.waitForNote('keeper')).toBe(this.#volumeChecksum);
     const empty = ['/etc/trimast', '/etc/systemd/system', '-type', 'f', '-size', '0'];
     expect(await node.must('find', ...empty, '!', '-name', '*.tmp', '!', '-name', '*.lock')).toBe('');

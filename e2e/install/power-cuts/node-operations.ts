@@ -23,8 +23,11 @@ export async function importImage(lab: Lab, cut: Cut): Promise<void> {
   const key = Buffer.alloc(16, cut.seed);
   const payload = createCipheriv('aes-128-ctr', key, key).update(Buffer.alloc(payloadBytes));
   writeFileSync(file, payload);
+  const checksum = checksumOf(payload);
   const image = `example.test/seed-${cut.seed}:latest`;
-  const links = Object.fromEntries(['sh', 'mv', 'sleep', 'sha256sum'].map((name) => [`/bin/${name}`, 'busybox']));
+  const links = Object.fromEntries(
+    ['sh', 'cat', 'mv', 'sleep', 'sha256sum'].map((name) => [`/bin/${name}`, 'busybox']),
+  );
   const layer = { programs: { '/bin/busybox': '/bin/busybox', '/payload': file }, links };
   await writeImageArchive(archive, scratch, layer, [{ reference: image, entrypoint: '/bin/sh' }]);
 
@@ -36,8 +39,15 @@ export async function importImage(lab: Lab, cut: Cut): Promise<void> {
     'a file is unpacked': appears(m1, `${snapshots}/*/fs/payload`),
   });
   await lab.expectIntact();
+  const listed = await m1.must('ctr', '-a', '/run/trimast/containerd.sock', '-n', 'k8s.io', 'images', 'list', '-q');
+  const expectUsable = async () => expect(await lab.runPod('sha256sum </payload', { image })).toBe(checksum);
+  // A pod may use the image as soon as the node has its name, even if the import was interrupted.
+  const isOffered = isAfter || listed.includes(image);
+  if (isOffered) await expectUsable();
   if (!isAfter) await m1.must(...load);
-  expect(await lab.runPod('sha256sum </payload', { image })).toBe(checksumOf(payload));
+  if (!isOffered) await expectUsable();
+  // The next cut must not damage the image either.
+  lab.loaded = { image, checksum };
   rmSync(scratch, { recursive: true });
 }
 
