@@ -89,7 +89,7 @@ export class JournalReader {
         const upTo = last;
         batch = [];
         await take(records);
-        await writeFile(`${cursorFile}.tmp`, upTo, { mode: 0o600 });
+        await writeFile(`${cursorFile}.tmp`, upTo, { mode: 0o600, flush: true });
         await rename(`${cursorFile}.tmp`, cursorFile);
       }
       writing = undefined;
