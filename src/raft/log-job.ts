@@ -22,6 +22,8 @@ export type JobOperation =
 
 export interface LogJob {
   readonly sync: boolean;
+  /** Keeps the sender from blocking on the job. It is not encoded. */
+  readonly nonBlocking?: boolean | undefined;
   readonly operations: readonly JobOperation[];
 }
 

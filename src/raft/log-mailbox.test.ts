@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { allocateMailbox, MailboxReceiver, MailboxSender } from './log-mailbox.ts';
 import { RocksLogStorage } from './rocks-log-storage.ts';
 
@@ -15,9 +15,10 @@ function mailbox(jobsBefore = 0) {
   const memory = allocateMailbox(64);
   new Int32Array(memory.controlWords).fill(jobsBefore);
   let waiting = Promise.withResolvers<string>();
-  const futex = { wait: () => 'ok', waitAsync: () => ({ value: waiting.promise }), notify: () => 0 };
+  const futex = { wait: vi.fn(() => 'ok'), waitAsync: () => ({ value: waiting.promise }), notify: () => 0 };
   const unexpected = () => expect.unreachable();
   return {
+    futex,
     sender: new MailboxSender(memory, { futex, sendLarge: unexpected, onError: unexpected }),
     receiver: new MailboxReceiver(memory, futex, unexpected),
     async wake() {
@@ -41,6 +42,23 @@ test('a spurious wake-up does not complete a job', async () => {
     await wake();
     expect(done).toBe(count + 1);
   }
+});
+
+test.each([
+  [false, 1],
+  [true, 0],
+])('on a fast disk, a small job with nonBlocking=%s blocks the thread %d times', async (nonBlocking, waits) => {
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => now.mockRestore());
+  const { futex, sender, receiver, wake } = mailbox();
+  let done = 0;
+  for (let count = 0; count < 2; count++) {
+    sender.submit({ ...job, nonBlocking }, () => done++);
+    receiver.take();
+    receiver.answer();
+    await wake();
+  }
+  expect([done, futex.wait.mock.calls.length]).toEqual([2, waits]);
 });
 
 test.each([2 ** 31, 2 ** 32])('job numbers and `settled` keep ascending past %d', async (limit) => {

@@ -87,7 +87,7 @@ export class MailboxSender {
       return;
     }
     const bytes = this.#start(queued);
-    if (this.#isQuick && bytes <= maxBlockBytes) {
+    if (this.#isQuick && !job.nonBlocking && bytes <= maxBlockBytes) {
       this.#options.futex.wait(this.#words, control.answered, this.#asked - 1, maxBlockMs);
       if (this.#isAnswered()) {
         this.#finish();

@@ -10,6 +10,8 @@ export interface LogWrite {
   /** A received snapshot. The log is emptied and restarts after its index. Applied before `entries`. */
   readonly snapshot?: SnapshotMeta | undefined;
   readonly sync: boolean;
+  /** The thread must return to its event loop at once, even if waiting for the disk would cost less. */
+  readonly nonBlocking?: boolean | undefined;
 }
 
 export interface LogStorage extends LogReader {

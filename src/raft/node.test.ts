@@ -1,5 +1,5 @@
 /** Tests what the node loop adds to the core, with an in-memory network, in-memory disks and a fake clock. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Prng } from '../lib/prng.ts';
 import { emptyConfiguration, initialConfiguration } from './core/configuration.ts';
 import { encodeChange } from './core/membership.ts';
@@ -13,6 +13,7 @@ const peer = (id: number) => ({ id, name: `m${id}`, address: `m${id}:1` });
 
 interface Member {
   readonly loop: NodeLoop;
+  readonly storage: MemoryLogStorage;
   readonly failures: ProposalFailure[];
   readonly peerSets: PeerSet[];
   readonly restored: number[];
@@ -117,7 +118,7 @@ class Net {
         },
       },
     });
-    const member: Member = { ...state, loop, snapshotsOnTheirWay: [] };
+    const member: Member = { ...state, loop, storage, snapshotsOnTheirWay: [] };
     this.members.set(id, member);
     return member;
   }
@@ -368,4 +369,16 @@ test('a member notifies its application of a reported removal, unless its own co
   follower.loop.removed(configurationIndex);
   expect(follower.removed).toBe(true);
   expect(follower.loop.status().role).toBe('removed');
+});
+
+test('a leader does not block on its disk while its appends wait to leave, and a follower may', () => {
+  const { net, leader, follower } = started(3);
+  const spies = [leader, follower].map(({ storage }) => vi.spyOn(storage, 'write'));
+  net.propose(leader, 'put');
+  net.settle();
+  const writes = spies.map((spy) => spy.mock.calls.map(([write]) => write).find(({ entries }) => entries?.length));
+  expect(writes).toMatchObject([
+    { sync: true, nonBlocking: true },
+    { sync: true, nonBlocking: false },
+  ]);
 });

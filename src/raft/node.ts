@@ -481,7 +481,8 @@ export class NodeLoop {
     }
     if (committed.length > 0) this.#handOut(committed);
     this.#send(messages);
-    if (write) this.#write(write);
+    // The transport writes to its sockets at the end of the turn, so blocking on the disk would hold the messages back.
+    if (write) this.#write(write, messages.length > 0);
   }
 
   #handOut(entries: readonly Entry[]): void {
@@ -492,14 +493,14 @@ export class NodeLoop {
     this.#proposals.committed(entries);
   }
 
-  #write(write: ReadyWrite): void {
+  #write(write: ReadyWrite, nonBlocking: boolean): void {
     const { hardState, entries, snapshot, mustSync } = write;
     if (!hardState && entries.length === 0 && !snapshot) {
       this.#written(write);
       return;
     }
     this.#writing = true;
-    this.#options.storage.write({ hardState, entries, snapshot, sync: mustSync }, () => {
+    this.#options.storage.write({ hardState, entries, snapshot, sync: mustSync, nonBlocking }, () => {
       if (this.#stopped) return;
       this.#writing = false;
       this.#written(write);

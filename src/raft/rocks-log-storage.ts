@@ -252,7 +252,7 @@ export class RocksLogStorage implements LogStorage {
     return limitBytes(this.#read(low, Math.min(high, cacheFirst, low + scanRows), maxBytes), maxBytes);
   }
 
-  write({ hardState, snapshot, entries = [], sync }: LogWrite, done: () => void): void {
+  write({ hardState, snapshot, entries = [], sync, nonBlocking }: LogWrite, done: () => void): void {
     const operations: JobOperation[] = [];
     const hard = hardState ?? this.#hardState;
     const first = entries[0]?.index;
@@ -275,7 +275,7 @@ export class RocksLogStorage implements LogStorage {
     const packs = inPacks(entries);
     for (const pack of packs) operations.push({ type: 'put-entries', key: entryKey(pack[0]!.index), entries: pack });
     if (sync) operations.push({ type: 'raise', value: this.#mark(hard, lastAfter, snapshot?.index) });
-    this.#submit({ sync, operations }, (job) => {
+    this.#submit({ sync, nonBlocking, operations }, (job) => {
       if (hardState) this.#hardState = hardState;
       if (snapshot) this.#resetTo(snapshot, snapshot);
       for (const pack of packs) {
