@@ -13,7 +13,7 @@ const warmUpPods = 2_000;
 const measuredPods = 3_000;
 const watchers = 1_000;
 const warmUpWrites = 10;
-const measuredWrites = 40;
+const measuredWrites = 1_000;
 const writePauseMs = 100;
 
 export async function loadApi({ access }: RunningCluster, note: Note): Promise<void> {
