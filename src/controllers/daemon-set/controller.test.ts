@@ -8,21 +8,24 @@ import { seedNodes, storm } from '../testing/storm.ts';
 import { daemonSetController } from './controller.ts';
 
 const key = { namespace: 'default', name: 'ds' };
+const annotations = { 'deprecated.daemonset.template.generation': '1' };
 
-const create = (rollingUpdate: object) => (client: FakeApiClient) => {
-  seedNodes(client, 4);
-  return client.create<DaemonSet>(resources.daemonSets, {
-    apiVersion: 'apps/v1',
-    kind: 'DaemonSet',
-    metadata: { ...key },
-    spec: {
-      selector: { matchLabels: { app: 'ds' } },
-      template: { metadata: { labels: { app: 'ds' } }, spec: { containers: [{ name: 'c', image: 'v1' }] } },
-      updateStrategy: { type: 'RollingUpdate', rollingUpdate },
-      revisionHistoryLimit: 1,
-    },
-  });
-};
+const create =
+  (rollingUpdate: object, annotations = {}) =>
+  (client: FakeApiClient) => {
+    seedNodes(client, 4);
+    return client.create<DaemonSet>(resources.daemonSets, {
+      apiVersion: 'apps/v1',
+      kind: 'DaemonSet',
+      metadata: { ...key, annotations },
+      spec: {
+        selector: { matchLabels: { app: 'ds' } },
+        template: { metadata: { labels: { app: 'ds' } }, spec: { containers: [{ name: 'c', image: 'v1' }] } },
+        updateStrategy: { type: 'RollingUpdate', rollingUpdate },
+        revisionHistoryLimit: 1,
+      },
+    });
+  };
 const image = (value: string) => (client: FakeApiClient) =>
   client.patch(resources.daemonSets, key, 'merge', {
     spec: { template: { spec: { containers: [{ name: 'c', image: value }] } } },
@@ -59,3 +62,44 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8])(
     expect(JSON.stringify(newest?.data)).toContain('"v2"');
   },
 );
+
+it.each([
+  ['v1', 4],
+  ['v2', 0],
+])('a new DaemonSet with the image %s keeps %d of the adopted pods of its predecessor', async (wanted, kept) => {
+  const client = await storm({
+    seed: 1,
+    controller: daemonSetController,
+    eventsPerAct: 0,
+    acts: [create({ maxUnavailable: 4 }, annotations)],
+    isSettled: (one) => one.find<DaemonSet>(resources.daemonSets, key)?.status?.numberAvailable === 4,
+  });
+  const orphans = client.all<Pod>(resources.pods).map(({ metadata }) => metadata!.name!);
+  for (const resource of [resources.pods, resources.controllerRevisions])
+    for (const { metadata } of client.all(resource))
+      await client.patch(resource, { ...key, name: metadata!.name! }, 'merge', { metadata: { ownerReferences: null } });
+  const { spec } = client.find<DaemonSet>(resources.daemonSets, key)!;
+  await client.delete(resources.daemonSets, key);
+  // Both DaemonSets have the template generation 1.
+  const template = { ...spec!.template, spec: { containers: [{ name: 'c', image: wanted }] } };
+  const successor = {
+    apiVersion: 'apps/v1',
+    kind: 'DaemonSet',
+    metadata: { ...key, annotations },
+    spec: { ...spec, template },
+  };
+  await storm({
+    seed: 1,
+    client,
+    controller: daemonSetController,
+    eventsPerAct: 0,
+    acts: [() => client.create(resources.daemonSets, successor)],
+    isSettled: () => {
+      const { status } = client.find<DaemonSet>(resources.daemonSets, key)!;
+      return status?.updatedNumberScheduled === 4 && status.numberAvailable === 4;
+    },
+  });
+  const pods = client.all<Pod>(resources.pods);
+  expect(pods.map((pod) => pod.spec?.containers[0]?.image)).toEqual(Array(4).fill(wanted));
+  expect(pods.filter(({ metadata }) => orphans.includes(metadata!.name!))).toHaveLength(kept);
+});

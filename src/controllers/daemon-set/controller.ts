@@ -14,7 +14,7 @@ import { FailureBackoff } from '../workloads/failure-backoff.ts';
 import { PodControl } from '../workloads/pod-control.ts';
 import { RevisionHistory } from '../workloads/revision-history.ts';
 import { hashOf, revisionHashLabel } from '../workloads/revisions.ts';
-import { nodeOf, podForNode } from './placement.ts';
+import { generationLabel, nodeOf, podForNode } from './placement.ts';
 import { planDaemonSet } from './plan.ts';
 
 const workers = 8;
@@ -36,8 +36,11 @@ export function daemonSetController(context: ControllerContext): Runnable {
     if (!revisions) return undefined;
     const hash = hashOf(revisions.present);
     const claimed = claim(daemonSet, pods.candidates(daemonSet), (pod) => isSelected(daemonSet, pod));
-    await pods.changeHands(daemonSet, claimed);
-    const own = [...claimed.owned, ...claimed.adopt];
+    // Every DaemonSet counts its template generations from 1, so an orphan's generation says nothing about this one.
+    await pods.changeHands(daemonSet, claimed, [generationLabel]);
+    // The watch events for adopted pods requeue the DaemonSet.
+    if (claimed.adopt.length > 0) return undefined;
+    const own = claimed.owned;
     const { nowMs } = loop;
     const failureKey = (node: string) => `${daemonSet.metadata?.uid} ${node}`;
     const retryInMs = (node: string) => failures.remainingMs(failureKey(node), nowMs);

@@ -7,7 +7,7 @@ import { podOfTemplate } from '../workloads/pod-of-template.ts';
 import { revisionHashLabel } from '../workloads/revisions.ts';
 
 const generationAnnotation = 'deprecated.daemonset.template.generation';
-const generationLabel = 'pod-template-generation';
+export const generationLabel = 'pod-template-generation';
 const nodeNameField = 'metadata.name';
 
 const always = (name: string, effect: string): Toleration => ({

@@ -12,9 +12,11 @@ async function setOwners(
   resource: GroupVersionResource,
   object: TypedObject,
   ownerReferences: OwnerReference[],
+  removedLabels: readonly string[] = [],
 ): Promise<void> {
   const { namespace, name, uid, resourceVersion } = object.metadata!;
-  const patch = { metadata: { uid, resourceVersion, ownerReferences } };
+  const labels = Object.fromEntries(removedLabels.map((label) => [label, null]));
+  const patch = { metadata: { uid, resourceVersion, ownerReferences, ...(removedLabels.length > 0 && { labels }) } };
   await client.patch(resource, { namespace, name: name! }, 'merge', patch);
 }
 
@@ -37,13 +39,15 @@ export async function assertOwnerLives(
     );
 }
 
+/** `removedLabels` names labels that have a meaning only under the previous owner. */
 export function adopt(
   client: ApiClient,
   resource: GroupVersionResource,
   object: TypedObject,
   reference: OwnerReference,
+  removedLabels?: readonly string[],
 ): Promise<void> {
-  return setOwners(client, resource, object, [...(object.metadata?.ownerReferences ?? []), reference]);
+  return setOwners(client, resource, object, [...(object.metadata?.ownerReferences ?? []), reference], removedLabels);
 }
 
 /** Removes the owner's reference. Succeeds if the object no longer exists. */

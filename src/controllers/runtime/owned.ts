@@ -49,12 +49,12 @@ export class Owned<T extends TypedObject> {
     return [...this.of(owner), ...this.informer.byIndex('uncontrolled', owner.metadata?.namespace ?? '')];
   }
 
-  async changeHands(owner: TypedObject, claim: ChangeOfHands<T>): Promise<void> {
+  async changeHands(owner: TypedObject, claim: ChangeOfHands<T>, removedOnAdoption?: readonly string[]): Promise<void> {
     const { client } = this.#context;
     if (claim.adopt.length > 0) await assertOwnerLives(client, this.#kind.resource, owner);
     const reference = this.#reference(owner);
     await Promise.all([
-      inBursts(claim.adopt, (object) => adopt(client, this.#resource, object, reference)),
+      inBursts(claim.adopt, (object) => adopt(client, this.#resource, object, reference, removedOnAdoption)),
       inBursts(claim.release, (object) => release(client, this.#resource, object, reference.uid)),
     ]);
   }
