@@ -8,6 +8,7 @@ import { Prng } from '../../src/lib/prng.ts';
 import { decodeJob, jobCodes, type LogJob } from '../../src/raft/log-job.ts';
 import { allocateMailbox, MailboxReceiver, MailboxSender, shareJob } from '../../src/raft/log-mailbox.ts';
 import type { LogContent, LogWriterOptions } from '../../src/raft/log-writer.ts';
+import { Violation } from '../checkers/violation.ts';
 import { SimulatedFutex } from '../runtime/futex.ts';
 import type { Lane } from '../runtime/lane.ts';
 import type { Disk, KeyOperation, SimulatedFile } from './disk.ts';
@@ -76,6 +77,7 @@ export class LogWriter {
   #isBusy = false;
   #onStop = () => {};
   #marks = 0;
+  #finishedJobs = 0;
 
   constructor({ tailPath }: LogWriterOptions) {
     const { disk, lane } = mounted();
@@ -96,7 +98,12 @@ export class LogWriter {
   async discard(): Promise<void> {}
 
   submit(job: LogJob, done: (number: number) => void): void {
-    this.#sender.submit(job, done);
+    this.#sender.submit(job, (number) => {
+      // The other checks take this report as proof, and would notice a false one only if the power failed right now.
+      if (number > this.#finishedJobs)
+        throw new Violation('durability', `log job ${number} was reported as done before it was written`);
+      done(number);
+    });
   }
 
   get settled(): number {
@@ -162,6 +169,7 @@ export class LogWriter {
 
   #finish(): void {
     this.#isBusy = false;
+    this.#finishedJobs++;
     this.#receiver.settle();
     this.#receiver.answer();
     this.#poll(false);
