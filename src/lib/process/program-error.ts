@@ -14,14 +14,27 @@ export class ProgramError extends Error {
   readonly code: number | string | null;
   /** Whether this process stopped the program. */
   readonly killed: boolean;
+  readonly signal: NodeJS.Signals | null;
+  readonly cmd: string;
   readonly stderr: string;
+  readonly #stdout: string;
 
   constructor(command: readonly string[], result: ProgramResult) {
     const { startError, stderr } = result;
     super(startError?.message ?? `Command failed: ${command.join(' ')}\n${stderr}(${describeEnd(result)})`);
     this.code = startError?.code ?? result.code;
     this.killed = result.stoppedBy !== undefined;
+    this.signal = result.signal;
+    this.cmd = command.join(' ');
     this.stderr = stderr;
+    this.#stdout = result.stdout;
+    // Copies `errno`, `syscall`, `path` and `spawnargs`.
+    Object.assign(this, startError);
+  }
+
+  /** A getter, so that logging the error does not log the output, which may hold credentials. */
+  get stdout(): string {
+    return this.#stdout;
   }
 }
 

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { text } from 'node:stream/consumers';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { runProgram, tryProgram, tryProgramSync } from './run-program.ts';
 import { type ProgramOptions, startProgram } from './start-program.ts';
 
@@ -21,8 +22,8 @@ function statOf(pid: number): string[] | undefined {
 async function startScript(script: string, options: Partial<ProgramOptions> = {}) {
   const running = startProgram('sh', ['-c', script], { timeoutMs, ...options });
   onTestFinished(() => running.stop());
-  const [text] = await once(running.child.stdout!, 'data');
-  return { ...running, printed: Number(String(text)) };
+  const [chunk] = await once(running.child.stdout!, 'data');
+  return { ...running, printed: Number(String(chunk)) };
 }
 
 describe('runProgram', () => {
@@ -31,17 +32,19 @@ describe('runProgram', () => {
     expect(await runProgram('sh', ['-c', 'cat; pwd; echo "$WORD"'], options)).toBe('é\n/\na b\n');
   });
 
-  test('the error has the program, its standard error and its exit status, but not its output', async () => {
+  test('the error has the program, its standard error and its exit status, and hides its output from logs', async () => {
     const script = 'echo "$((6 * 7))"; echo why >&2; exit 3';
     const error = await runProgram('sh', ['-c', script], { timeoutMs, input: 'x'.repeat(2 ** 20) }).catch((e) => e);
-    expect(error).toMatchObject({ code: 3, killed: false, stderr: 'why\n' });
+    expect(error).toMatchObject({ code: 3, killed: false, signal: null, cmd: `sh -c ${script}`, stderr: 'why\n' });
     expect(error.message).toBe(`Command failed: sh -c ${script}\nwhy\n(exit status 3)`);
+    expect(error.stdout).toBe('42\n');
     expect(JSON.stringify(error)).not.toContain('42');
   });
 
   test('the error names a missing program', async () => {
     await expect(runProgram('trimast-missing', [], { timeoutMs })).rejects.toMatchObject({
       code: 'ENOENT',
+      errno: -2,
       message: expect.stringContaining('trimast-missing'),
     });
   });
@@ -124,5 +127,45 @@ describe.runIf(isLinux)('startProgram', () => {
     await once(parent.child.stdout!, 'data');
     process.kill(-parent.child.pid!, 'SIGINT');
     expect(await parent.exited).toMatchObject({ code: 9 });
+  });
+});
+
+describe.runIf(isLinux)('a program that has exited with 0 when its timeout passes', () => {
+  /** Fakes only the runner's timers, so that the test decides when the timeout passes. */
+  function holdTimers(): void {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+  }
+
+  async function passTime(): Promise<void> {
+    for (let turn = 0; turn < 5; turn++) {
+      vi.advanceTimersByTime(timeoutMs);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+  }
+
+  test('has succeeded, and its daemon lives on, even if the exit was not noticed yet', async () => {
+    holdTimers();
+    const { child, printed, exited } = await startScript('sleep 600 & echo $!; read go', {
+      hasOwnGroup: true,
+      stdio: 'pipe',
+    });
+    onTestFinished(() => void (statOf(printed) && process.kill(printed)));
+    child.stdin!.write('\n');
+    // Blocks the event loop until the program has exited.
+    while (statOf(child.pid!));
+    await passTime();
+    expect(await exited).toMatchObject({ code: 0, stoppedBy: undefined });
+    expect(statOf(printed)).toBeDefined();
+  });
+
+  test('keeps its output for a slow reader', async () => {
+    holdTimers();
+    const { child, exited } = startProgram('head', ['-c', '150000', '/dev/zero'], { timeoutMs });
+    child.stdout!.on('readable', () => undefined);
+    await once(child, 'exit');
+    await passTime();
+    expect((await text(child.stdout!)).length).toBe(150_000);
+    expect(await exited).toMatchObject({ code: 0, stoppedBy: undefined });
   });
 });

@@ -4,13 +4,12 @@
  */
 import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { closePipes, closePipesWhenRead } from './close-pipes.ts';
 import { dependentCommand } from './parent-death.ts';
 import { signalGroup, signalTree } from './signal-tree.ts';
 
 /** How long a program may take to exit after a `stopSignal`, before it is killed. */
 const killAfterMs = 10_000;
-/** How long the pipes of a killed program are still read. A descendant that escaped the kill may keep them open. */
-const drainMs = 1_000;
 
 /** The absence of a time limit, with the reason why the program must not be killed. */
 export interface NoTimeout {
@@ -56,7 +55,7 @@ export interface ProgramExit {
   /** Null if the program did not start, was ended by a signal, or was not waited for. */
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
-  /** Why this process stopped the program, if it did. */
+  /** Why this process stopped the program. It is unset for a program that exited with 0 of its own accord. */
   readonly stoppedBy?: StopReason | undefined;
   /** Why the program did not start. Its `code` is `ENOENT` for a missing program. */
   readonly startError?: NodeJS.ErrnoException | undefined;
@@ -66,7 +65,7 @@ export interface RunningProgram {
   readonly child: ChildProcess;
   /** Resolves when the program has exited and its pipes are closed, or when it fails to start. Never rejects. */
   readonly exited: Promise<ProgramExit>;
-  /** Stops the program and the processes that it started. Does nothing after the first call, or after the exit. */
+  /** Stops the program and the processes that it started, unless it has exited with 0. Only the first call counts. */
   stop(reason?: StopReason): void;
 }
 
@@ -79,15 +78,19 @@ export function startProgram(program: string, args: readonly string[], options: 
   const child = spawn(command, rest, { cwd, env, stdio, detached: hasOwnGroup });
   const { promise: exited, resolve } = Promise.withResolvers<ProgramExit>();
   let stoppedBy: StopReason | undefined;
-  let isOver = false;
-  let timer = typeof timeoutMs === 'number' ? setTimeout(() => stop('timeout'), timeoutMs) : undefined;
+  let isStopping = false;
+  // After a stall of the event loop, timers run before exits are noticed. The immediate lets an exit come first.
+  const expire = () => setImmediate(() => stop('timeout'));
+  let timer = typeof timeoutMs === 'number' ? setTimeout(expire, timeoutMs) : undefined;
   const abort = () => stop('abort');
 
   function finish(exit: ProgramExit): void {
-    isOver = true;
+    isStopping = true;
     clearTimeout(timer);
     signal?.removeEventListener('abort', abort);
-    resolve({ ...exit, stoppedBy });
+    // SIGKILL cannot be handled, so a program that exits with 0 has finished before it arrived.
+    const hasFinished = exit.code === 0 && !stopSignal && stoppedBy !== 'output';
+    resolve({ ...exit, stoppedBy: hasFinished ? undefined : stoppedBy });
   }
 
   function send(name: NodeJS.Signals): void {
@@ -98,24 +101,24 @@ export function startProgram(program: string, args: readonly string[], options: 
     else if (child.exitCode === null && child.signalCode === null) signalTree(child.pid, name);
   }
 
-  function closePipes(): void {
-    for (const pipe of child.stdio ?? []) pipe?.destroy();
-  }
-
   function kill(): void {
     send('SIGKILL');
     if (options.mayHangInKernel) {
-      closePipes();
+      closePipes(child);
       child.unref();
       finish({ code: null, signal: 'SIGKILL' });
-    } else if (!hasOwnGroup) timer = setTimeout(closePipes, drainMs);
+    } else if (!hasOwnGroup) closePipesWhenRead(child, exited);
   }
 
   function stop(reason: StopReason = 'caller'): void {
-    if (isOver || stoppedBy) return;
-    stoppedBy = reason;
+    if (isStopping) return;
+    isStopping = true;
     clearTimeout(timer);
-    if (stopSignal) {
+    const hasSucceeded = child.exitCode === 0;
+    if (!hasSucceeded || reason === 'output') stoppedBy = reason;
+    // Only unread output, or a daemon that the program has started on purpose, keeps the pipes open.
+    if (hasSucceeded) closePipesWhenRead(child, exited);
+    else if (stopSignal) {
       send(stopSignal);
       timer = setTimeout(kill, killAfterMs).unref();
     } else kill();

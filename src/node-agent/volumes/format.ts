@@ -1,4 +1,6 @@
 /** Creates a file system on an empty device. */
+import { realpath } from 'node:fs/promises';
+import { KeyedSemaphore } from '../../lib/async/keyed-semaphore.ts';
 import { runProgram } from '../../lib/process/run-program.ts';
 
 const formatLimits = { timeoutMs: { none: 'a large disk is slow, and a half-formatted one may no longer look empty' } };
@@ -7,8 +9,8 @@ const probeLimits = { timeoutMs: 5 * 60_000, mayHangInKernel: true };
 /** The exit code of `blkid` when it finds no signature on the device. */
 const NOTHING_FOUND = 2;
 
-/** Serializes formatting, because two pods may start with the same device. */
-let last: Promise<void> = Promise.resolve();
+/** Serializes formatting per disk, because two pods may start with the same one. */
+const turns = new KeyedSemaphore();
 
 export interface FormatOptions {
   /**
@@ -16,19 +18,25 @@ export interface FormatOptions {
    * multi-mount protection.
    */
   readonly isForOneNode?: boolean;
+  /** Identifies a disk that can appear as several devices. The default is the device's path without symlinks. */
+  readonly diskId?: string;
 }
 
 /**
  * Formats the device, unless blkid finds a file system, a partition table or another signature on it.
  * @throws Error when the device cannot be read or formatted
  */
-export function formatIfEmpty(device: string, type: string, { isForOneNode }: FormatOptions = {}): Promise<void> {
+export async function formatIfEmpty(
+  device: string,
+  type: string,
+  { isForOneNode, diskId }: FormatOptions = {},
+): Promise<void> {
   const options = [...quiet(type), ...(isForOneNode && type === 'ext4' ? ['-O', 'mmp'] : [])];
-  const formatted = last.then(async () => {
+  // If the device is missing, blkid or mkfs reports that.
+  const disk = diskId ?? (await realpath(device).catch(() => device));
+  await turns.run(disk, async () => {
     if (await isEmpty(device)) await runProgram(`mkfs.${type}`, [...options, device], formatLimits);
   });
-  last = formatted.catch(() => undefined);
-  return formatted;
 }
 
 async function isEmpty(device: string): Promise<boolean> {

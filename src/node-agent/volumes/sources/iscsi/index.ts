@@ -62,7 +62,8 @@ export function iscsiSources(options: IscsiOptions): { inline: VolumeSource; per
       return;
     }
     const type = iscsi.fsType || DEFAULT_FILE_SYSTEM;
-    if (!isReadOnly) await formatIfEmpty(disk, type, { isForOneNode: true });
+    const diskId = `${iscsi.iqn.toLowerCase()} ${iscsi.lun ?? 0}`;
+    if (!isReadOnly) await formatIfEmpty(disk, type, { isForOneNode: true, diskId });
     const mount = (at: string, options: readonly string[]) =>
       mounter.mount({ type, source: disk, target: at, options }).catch((error: Error) => {
         // `mount` reports "already mounted" when ext4's multi-mount protection (MMP) finds the disk in use on another
