@@ -5,9 +5,8 @@
 import { resources } from '../../api/types.ts';
 import { objectKey } from '../../apiserver/keys.ts';
 import { identities } from '../../apiserver/types.ts';
-import { delay } from '../../client/backoff.ts';
 import type { ApiClient } from '../../client/types.ts';
-import { systemClock } from '../../lib/clock.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import { metrics } from '../../lib/metrics/registry.ts';
 import { keepCertificates } from '../../pki/renewal/keeper.ts';
 import { CertificateApi } from '../certificates/certificate-api.ts';
@@ -86,7 +85,7 @@ export function careForCertificates(
         if (!signal.aborted) logger.warn({ reason }, 'certificate check failed; retrying');
       });
       const isBusy = (registry.change?.step ?? 'done') !== 'done';
-      await delay(systemClock, isBusy ? busyPauseMs : Math.min(quietPauseMs, (days * dayMs) / looks), wake.signal);
+      await sleep(isBusy ? busyPauseMs : Math.min(quietPauseMs, (days * dayMs) / looks), { signal: wake.signal });
     }
   };
   return {
