@@ -1,5 +1,5 @@
 /** A wait for other hosts, with a stated time limit and with progress. */
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '../../../lib/async/sleep.ts';
 import { CliError } from '../../cli-error.ts';
 import type { Progress } from '../../progress.ts';
 import { parseLife } from '../token-life.ts';
@@ -41,6 +41,6 @@ export class Wait {
       this.#printed = { reason, atMs: nowMs };
       this.#progress.done(`... ${reason}`);
     }
-    await delay(pauseMs);
+    await sleep(pauseMs);
   }
 }
