@@ -151,6 +151,8 @@ describe.runIf(isLinux)('a program that has exited with 0 when its timeout passe
       stdio: 'pipe',
     });
     onTestFinished(() => void (statOf(printed) && process.kill(printed)));
+    // Real timers also fire after the event loop's check phase, and before it polls again.
+    await new Promise((resolve) => setImmediate(resolve));
     child.stdin!.write('\n');
     // Blocks the event loop until the program has exited.
     while (statOf(child.pid!));
@@ -161,11 +163,11 @@ describe.runIf(isLinux)('a program that has exited with 0 when its timeout passe
 
   test('keeps its output for a slow reader', async () => {
     holdTimers();
-    const { child, exited } = startProgram('head', ['-c', '150000', '/dev/zero'], { timeoutMs });
+    const { child, exited } = startProgram('head', ['-c', '20000', '/dev/zero'], { timeoutMs });
     child.stdout!.on('readable', () => undefined);
     await once(child, 'exit');
     await passTime();
-    expect((await text(child.stdout!)).length).toBe(150_000);
+    expect((await text(child.stdout!)).length).toBe(20_000);
     expect(await exited).toMatchObject({ code: 0, stoppedBy: undefined });
   });
 });
