@@ -9,6 +9,7 @@ import { Content, WriteAction } from '../../gen/containerd/services/content/v1/c
 import { Images } from '../../gen/containerd/services/images/v1/images_pb.ts';
 import { Leases } from '../../gen/containerd/services/leases/v1/leases_pb.ts';
 import { ImageService } from '../../gen/runtime/v1/api_pb.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { GrpcClient } from '../../lib/grpc/service.ts';
 import { normalizeReference } from '../../lib/image-reference.ts';
 import { containerdClient, grpcCode } from '../runtime/containerd-client.ts';
@@ -189,7 +190,7 @@ async function waitUntilVisible(socket: string, names: readonly string[]): Promi
       for (;;) {
         const status = await cri.unary(ImageService.method.imageStatus, { image: { image } }, { deadline });
         if (status.image) break;
-        await new Promise((resolve) => setTimeout(resolve, CRI_VISIBLE_POLL_MS));
+        await sleep(CRI_VISIBLE_POLL_MS);
       }
     }
   } catch (error) {
