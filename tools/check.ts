@@ -17,6 +17,7 @@ const checks: [name: string, command: string, args: string[]][] = [
   ['documentation links', process.execPath, [join(root, 'tools/check-docs.ts')]],
   ['import direction', process.execPath, [join(root, 'tools/check-imports.ts')]],
   ['durable file writes', process.execPath, [join(root, 'tools/check-renames.ts')]],
+  ['base library', process.execPath, [join(root, 'tools/check-base-library.ts')]],
   ['comment width', process.execPath, [join(root, 'tools/check-comments.ts')]],
 ];
 

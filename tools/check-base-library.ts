@@ -1,0 +1,77 @@
+/**
+ * Checks that production code in `src` uses the base library to run programs, sleep, back off and parse IP addresses,
+ * so that each of these jobs has one behavior. It recognizes the usual ways of writing them, not every possible one.
+ */
+import { globSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+interface Rule {
+  readonly problem: string;
+  readonly patterns: readonly RegExp[];
+  /** The exempt files and directories, each with the reason. */
+  readonly exceptions: Readonly<Record<string, string>>;
+}
+
+const raftReason = 'keeps its own timing, which the simulator tests with fixed seeds';
+
+const rules: readonly Rule[] = [
+  {
+    problem: 'uses child_process: use src/lib/process/run-program.ts or start-program.ts',
+    patterns: [/(?<!import type [^;]*)['"](node:)?child_process['"]/],
+    exceptions: { 'src/lib/process/start-program.ts': 'the runner', 'src/lib/process/run-program.ts': 'the runner' },
+  },
+  {
+    problem: 'has a sleep of its own: use src/lib/async/sleep.ts, poll.ts or run-periodically.ts',
+    patterns: [
+      /\b(setTimeout|setInterval|scheduler)\b[^;]*['"](node:)?timers\/promises['"]|\w from '(node:)?timers\/promises'/,
+      /new Promise(<\w+>)?\(\s*\(?(\w+)\)? =>\s*\{?\s*(void )?(setTimeout\(\s*(\(\) => )?\2\b|[\w.#]+\.setTimer\([^;]*?, \2\))/,
+      /\bdelay\b[\w\s,]*\} from '[^']*\/backoff\.ts'/,
+    ],
+    exceptions: { 'src/raft/': raftReason },
+  },
+  {
+    problem: 'has a backoff formula of its own: use src/lib/async/backoff.ts',
+    patterns: [
+      /(Ms|_MS) \* (\d(\.\d+)? \*\* [a-z(]|Math\.pow\()/i,
+      /Math\.min\([^()]*((Ms|_MS) \* (2|1\.5)\b|\b2 \* this\.#\w+Ms\b)/,
+      /(Ms|_MS) \*= /,
+    ],
+    exceptions: {
+      'src/lib/async/backoff.ts': 'the formula',
+      'src/raft/': raftReason,
+      'src/controllers/cron-job/starts.ts': 'widens a search through a schedule, and does not wait',
+    },
+  },
+  {
+    problem: 'parses or formats IP addresses itself: use src/lib/net/ip-address.ts',
+    patterns: [
+      /['"]ipaddr\.js['"]/,
+      /\.split\('::'\)|\.endsWith\('::'\)/,
+      /\.split\('\.'\)\s*\.reduce\([^;]*(256|<< 8)/,
+      /\[24n?, 16n?, 8n?, 0n?\]/,
+      /\(\\d\{1,3\}\\\.\)|\\d\{1,3\}\\\.\\d\{1,3\}|\\d\+\\\.\\d\+\\\.\\d\+\\\.\\d\+/,
+    ],
+    exceptions: { 'src/lib/net/ip-address.ts': 'the parser' },
+  },
+];
+
+/** Returns a message for each rule that the file breaks. `file` is relative to the repository. */
+export function violationsIn(file: string, source: string): string[] {
+  if (/\.test\.ts$|\/testing\/|^src\/(gen|api\/generated)\//.test(file)) return [];
+  return rules
+    .filter(({ exceptions }) => !Object.keys(exceptions).some((prefix) => file.startsWith(prefix)))
+    .flatMap(({ problem, patterns }) => {
+      const index = patterns.map((pattern) => source.search(pattern)).find((found) => found >= 0);
+      return index === undefined ? [] : [`${file}:${source.slice(0, index).split('\n').length} ${problem}`];
+    });
+}
+
+if (import.meta.main) {
+  const root = resolve(process.argv[2] ?? join(import.meta.dirname, '..'));
+  const violations = globSync('src/**/*.ts', { cwd: root }).flatMap((file) =>
+    violationsIn(file, readFileSync(join(root, file), 'utf8')),
+  );
+  for (const violation of violations) console.error(violation);
+  console.log(`base library: ${violations.length} violations`);
+  process.exit(violations.length === 0 ? 0 : 1);
+}
