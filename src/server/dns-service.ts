@@ -4,11 +4,9 @@ import type { Service } from '../api/generated/types/core-v1.ts';
 import { resources } from '../api/types.ts';
 import type { ApiClient } from '../client/types.ts';
 import type { Logger } from '../lib/logger.ts';
-import { addressAt } from '../lib/net/ip-address.ts';
+import { bitsOfFamily, addressAt as exactAddressAt, parseIp, parseLooseCidr } from '../lib/net/ip-address.ts';
 import type { MasterConfig } from './config.ts';
 import { ensureObject } from './ensure-object.ts';
-
-export { addressAt };
 
 /** The offset of the DNS address in the service range, as in kubeadm. */
 const position = 10;
@@ -53,4 +51,20 @@ export function dnsService(serviceCidr: string): Service {
       ],
     },
   };
+}
+
+/**
+ * Returns the address at `offset` in a range: 10 gives `10.96.0.10` in `10.96.0.0/16`, and `fd00:1::a` in
+ * `fd00:1::/108`. If an IPv6 base ends in digits, they count as decimal as long as the result lies in the range, so
+ * `fd00::1:0/112` gives `fd00::1:10`. Running clusters serve DNS there, and a host that joins must agree with them.
+ */
+export function addressAt(range: string, offset: number): string {
+  const cidr = parseLooseCidr(range);
+  if (cidr?.family === 6 && /\d$/.test(cidr.address)) {
+    const decimal = cidr.address.replace(/\d+$/, (last) => String(Number(last) + offset));
+    const hostBits = BigInt(bitsOfFamily(6) - cidr.bits);
+    const [base, address] = [parseIp(cidr.address), parseIp(decimal)];
+    if (base && address && base.value >> hostBits === address.value >> hostBits) return decimal;
+  }
+  return exactAddressAt(range, offset);
 }
