@@ -15,7 +15,8 @@ it('the DNS Service gets the tenth address of each service range', () => {
 
 it.each([
   ['fd00::1:0/112', 'fd00::1:10'],
-  ['fd00::a00/120', 'fd00::a0a'],
+  ['fd00::a00/120', 'fd00::a10'],
+  ['fd00::a000/120', 'fd00::a00a'],
   ['fd00::f0/124', 'fd00::fa'],
 ])('the DNS address in %s is %s', (range, address) => {
   expect(dnsService(range).spec?.clusterIP).toBe(address);
