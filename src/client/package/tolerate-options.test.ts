@@ -48,3 +48,19 @@ test('inherited members that resemble filters are ignored in connect, and beside
   expect(accepted('connect', Object.create({ context: 'a', namespace: 'b' }))).toEqual({ context: 'a' });
   expect(accepted('list', Object.create({ labelSelector: 'k=v', labels: {} }))).toEqual({ labelSelector: 'k=v' });
 });
+
+test.each<[Call, object, string]>([
+  ['deleteCollection', { labelSelector: 'k=v' }, 'ns'],
+  ['deleteCollection', { labelSelector: undefined }, 'labels'],
+  ['deleteCollection', { fieldSelector: 'k=v' }, 'labelselector'],
+  ['deleteCollection', {}, 'names'],
+  ['delete', {}, 'resourceVersion'],
+  ['list', { labelSelector: 'k=v' }, 'ns'],
+  ['list', { labelSelector: undefined }, 'labels'],
+  ['list', { fieldSelector: 'k=v' }, 'labels'],
+  ['connect', {}, 'kubeConfig'],
+  ['connect', { kubeconfig: '/staging' }, 'contextName'],
+])('%s with %j refuses the inherited getter %s, which may be meant to select the target', (call, own, name) => {
+  const options = Object.assign(Object.create(Object.defineProperty({}, name, { get: () => 'a' })), own);
+  expect(() => accepted(call, options)).toThrow(`unknown option "${name}"`);
+});

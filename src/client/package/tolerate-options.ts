@@ -10,7 +10,17 @@ const readingCalls: readonly Call[] = ['get', 'list', 'watch', 'informer'];
  * than it meant, and may go on to delete them. `name` is part of a key that is passed as options.
  */
 const harmlessInReads = /^(name|watch|allowWatchBookmarks)$/;
-const looksLikeFilter = /select|label|field|filter|query|where|namespace|^ns$/i;
+/** Name patterns, each with the option that such a name may be meant as. */
+type Lookalikes = readonly (readonly [RegExp, string])[];
+const filterLookalikes: Lookalikes = [
+  [/namespace|^ns$/i, 'namespace'],
+  [/field/i, 'fieldSelector'],
+  [/label|^(?!.*field).*select|filter|query|where/i, 'labelSelector'],
+];
+const clusterLookalikes: Lookalikes = [
+  [/kube|config|cluster|server/i, 'kubeconfig'],
+  [/context|^ctx$/i, 'context'],
+];
 /** These options do not change what a write does to an object's content, or which cluster it goes to. */
 const harmlessEverywhere = /^(timeout(Ms|Seconds)?|signal|pretty|fieldManager)$/;
 
@@ -51,11 +61,14 @@ function namesOf(options: object, types: object): string[] {
   return [...names];
 }
 
-/** A class may have members that are not meant as options. Only a filter or a dry run is too risky to ignore. */
+/**
+ * A class may have members that are not meant as options. They are ignored, except in a deletion, or if they resemble a
+ * dry run, or a filter or a choice of cluster that the options do not otherwise have.
+ */
 function isUnrelated(call: Call, options: object, name: string): boolean {
-  if (Object.hasOwn(options, name) || /dry/i.test(name)) return false;
-  const hasSelector = 'labelSelector' in options || 'fieldSelector' in options;
-  return call === 'connect' || hasSelector || !looksLikeFilter.test(name);
+  if (Object.hasOwn(options, name) || call.startsWith('delete') || /dry/i.test(name)) return false;
+  const lookalikes = call === 'connect' ? clusterLookalikes : filterLookalikes;
+  return lookalikes.every(([pattern, option]) => !pattern.test(name) || Reflect.get(options, option));
 }
 
 function isHarmless(call: Call, name: string): boolean {
