@@ -16,6 +16,7 @@ import { HttpClient, type HttpClientOptions, watchRequest } from './http-client.
 import { maxSockets } from './https-transport.ts';
 import type { ClusterAccess } from './kubeconfig.ts';
 import { Liveness } from './liveness.ts';
+import { isTunnelFailure } from './proxy-agent.ts';
 import type {
   ApiClient,
   DeleteOptions,
@@ -342,6 +343,7 @@ function isGone(error: unknown): boolean {
 
 function hasNotArrived(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
+  if (isTunnelFailure(error)) return true;
   // Node.js reports one error for each address of a host name.
   if (error instanceof AggregateError) return error.errors.length > 0 && error.errors.every(hasNotArrived);
   return connectingCalls.has(String((error as NodeJS.ErrnoException).syscall)) || hasNotArrived(error.cause);
