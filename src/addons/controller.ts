@@ -13,7 +13,7 @@ import { customResourceDefinitions } from '../controllers/shared/custom-resource
 import { applyObject, type Wanted } from './apply.ts';
 import { type ClusterObjects, resourceOf } from './cluster-objects.ts';
 import { failure, objectProblem, type Problem, podProblem, waiting } from './health.ts';
-import { selectRevision } from './held-revision.ts';
+import { isUpdateApplied, selectRevision } from './held-revision.ts';
 import { helmGroup } from './helm/types.ts';
 import { fallbackMessage, planImage, previousImageOf } from './image-fallback.ts';
 import { describe, extendInventory, groupOf, identityOf, ownerOf, referenceTo, stageOf, stages } from './plan.ts';
@@ -29,6 +29,7 @@ import {
   type Manifest,
   pruneFinalizer,
   type RevisionHold,
+  updateAnnotation,
 } from './types.ts';
 
 const workers = 2;
@@ -89,6 +90,11 @@ export class AddonController implements Runnable {
     if (deletionTimestamp) return finalizers.includes(pruneFinalizer) ? this.#remove(addon) : undefined;
     if (!finalizers.includes(pruneFinalizer)) {
       await this.#loop.patch(addon, { metadata: { resourceVersion, finalizers: [...finalizers, pruneFinalizer] } });
+      return undefined;
+    }
+    if (isUpdateApplied(addon)) {
+      // A request that stayed would replace the pods again, unasked, in the upgrade after a rollback.
+      await this.#loop.patch(addon, { metadata: { resourceVersion, annotations: { [updateAnnotation]: null } } });
       return undefined;
     }
     try {

@@ -61,6 +61,10 @@ test('the controller applies a revision that replaces pods only on request', asy
   const annotations = { [updateAnnotation]: '2' };
   await client.patch(addonResource, { name: 'demo' }, 'merge', { metadata: { annotations } });
   await expect.poll(state, patience).toEqual([2, 'new']);
+  // A request that stayed would replace the pods again in the upgrade after a rollback.
+  const request = async () => (await findAddon(client, 'demo'))?.metadata?.annotations?.[updateAnnotation];
+  await expect.poll(request, patience).toBeUndefined();
+  expect(await state()).toEqual([2, 'new']);
 });
 
 test('the controller applies the previous revision during a trial, and the new one as soon as the trial ends', async () => {

@@ -19,6 +19,17 @@ export function hasPendingUpdate({ manualUpdate, previous }: BuiltInAddon, { spe
   return status.revision <= previous.revision && !spec.manifests;
 }
 
+/** Whether the Addon's option `image` names the image that the update replaces, as it does after a fallback. */
+export function keepsEarlierImage({ manualUpdate, previous, earlierImages }: BuiltInAddon, { spec }: Addon): boolean {
+  const earlier = manualUpdate && previous && earlierImages?.[previous.revision];
+  return earlier !== undefined && spec?.options?.image === earlier && !spec.manifests;
+}
+
+/** Whether the Addon still carries a request for a revision that it has reached. */
+export function isUpdateApplied({ metadata, status }: Addon): boolean {
+  return Number(metadata?.annotations?.[updateAnnotation]) <= (status?.revision ?? 0);
+}
+
 /** Returns the revision to apply. */
 export function selectRevision(builtIn: BuiltInAddon, addon: Addon, isOnTrial: boolean): BuiltInAddon {
   if (isOnTrial) return heldRevision(builtIn, addon);

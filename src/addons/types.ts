@@ -9,7 +9,10 @@ export const addonResource = { group: addonGroup, version: 'v1', resource: 'addo
 export const ownerLabel = `${addonGroup}/name`;
 /** An object on which this is "true" is never pruned. */
 export const keepAnnotation = `${addonGroup}/keep`;
-/** On an Addon: the revision to which the operator has asked to update it, although that replaces its pods. */
+/**
+ * On an Addon: the revision to which the operator has asked to update it, although that replaces its pods. The
+ * controller removes it once that revision is applied.
+ */
 export const updateAnnotation = `${addonGroup}/update-to`;
 export const pruneFinalizer = `${addonGroup}/prune`;
 /** The namespace of the Secrets with users' manifests, and of Helm's Jobs. */
@@ -68,6 +71,8 @@ export interface BuiltInAddon {
   readonly manualUpdate?: {
     /** Completes the sentence "The update …". */
     readonly effect: string;
+    /** Completes the sentence "Until then, …". */
+    readonly risk?: string;
     /** Returns the pod templates of `previous`, with the corrections that need no restart. */
     render(options: OptionValues): readonly Manifest[];
   };

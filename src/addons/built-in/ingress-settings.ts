@@ -26,7 +26,10 @@ const idleBackendTimeout = '2s';
  */
 export const dynamicConfiguration = { http: { middlewares: { retry: { retry: { attempts: 10 } } } } };
 
-/** The pods of revision 1 have `retry@file` on their entry points. Traefik reloads this file without a restart. */
+/**
+ * The pods of revision 1 have `retry@file` on their entry points. Traefik reloads this file without a restart, but not
+ * their dial timeout of 500 ms, so a lost SYN fails its request until the add-on is updated.
+ */
 export const withoutRetries = { http: { middlewares: { retry: { retry: { attempts: 1 } } } } };
 
 /** Returns Traefik's flags. A flag in `extra` replaces the add-on's flag of the same name. */

@@ -56,6 +56,7 @@ export const ingress: BuiltInAddon = {
   previous: { revision: 1, render: (options) => manifests(options, firstTraefikArguments) },
   manualUpdate: {
     effect: 'closes authentication bypasses in Traefik, allows 4 s to connect to a pod, and lets routes use retry@file',
+    risk: 'a request fails with 504 if connecting to its pod takes over 500 ms, as it does after one lost packet',
     render: (options) => manifests(options, firstTraefikArguments, withoutRetries),
   },
 };

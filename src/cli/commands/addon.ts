@@ -1,7 +1,7 @@
 /** `trimast addon list|show|enable|update|disable|images`. */
 import { readFileSync } from 'node:fs';
 import { builtInAddons } from '../../addons/built-in/index.ts';
-import { hasPendingUpdate, heldRevision } from '../../addons/held-revision.ts';
+import { hasPendingUpdate, heldRevision, keepsEarlierImage } from '../../addons/held-revision.ts';
 import { helmAddonName, helmGroup, helmResources } from '../../addons/helm/types.ts';
 import { resolveOptions } from '../../addons/options.ts';
 import { describe, extendInventory, groupOf, imagesOf, referenceTo } from '../../addons/plan.ts';
@@ -160,20 +160,26 @@ export async function addonUpdate(name: string, options: WaitOptions): Promise<v
   await withClient(options, async (client) => {
     const addon = await findAddon(client, name);
     if (!addon || addon.metadata?.deletionTimestamp) throw new CliError(`${name} is not enabled`);
-    if (!hasPendingUpdate(builtIn, addon)) return printLine(`${name} has no pending update.`);
+    if (!hasPendingUpdate(builtIn, addon)) {
+      if (keepsEarlierImage(builtIn, addon)) warnOfOwnImage(name);
+      return printLine(`${name} has no pending update.`);
+    }
     if (await readTrial(client))
       throw new CliError(
         `${name} was not updated, because the earlier version could not manage it after a rollback. Run "trimast upgrade --finalize" first`,
       );
     const annotations = { [updateAnnotation]: String(builtIn.revision) };
     await client.patch(addonResource, { name }, 'merge', { metadata: { uid: addon.metadata?.uid, annotations } });
-    if (addon.spec.options?.image)
-      process.stderr.write(
-        `warning: ${name} keeps the image that you set. For the pinned one, run "trimast addon enable ${name} --set image="\n`,
-      );
+    if (addon.spec.options?.image) warnOfOwnImage(name);
     if (options.wait) await waitForAddon(client, addon, 'ready', timeoutMs, builtIn.revision);
     printLine(`${name} is ${options.wait ? 'updated' : 'being updated; "trimast addon list" shows its state'}.`);
   });
+}
+
+function warnOfOwnImage(name: string): void {
+  process.stderr.write(
+    `warning: ${name} keeps the image that you set. For the pinned one, run "trimast addon enable ${name} --set image="\n`,
+  );
 }
 
 export async function addonDisable(name: string, options: WaitOptions): Promise<void> {
@@ -195,6 +201,12 @@ export function addonImages(names: readonly string[]): void {
   if (unknown !== undefined) throw usageError(`there is no built-in add-on "${unknown}" (available: ${builtInNames})`);
   const chosen = builtInAddons.filter(({ name }) => names.length === 0 || names.includes(name));
   for (const image of new Set(chosen.flatMap(defaultImages))) printLine(image);
+  // Scripts take every line of the standard output as a pinned image.
+  for (const { name, manualUpdate, previous, earlierImages } of chosen) {
+    const held = manualUpdate && previous && earlierImages?.[previous.revision];
+    if (held)
+      process.stderr.write(`note: an upgraded cluster also needs ${held} until "trimast addon update ${name}"\n`);
+  }
 }
 
 function defaultImages(addon: BuiltInAddon): string[] {

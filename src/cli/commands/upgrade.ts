@@ -20,6 +20,7 @@ import { backUpFirst } from '../upgrade/back-up-first.ts';
 import { checkCluster, checkHost } from '../upgrade/check-cluster.ts';
 import { checkRollback } from '../upgrade/check-rollback.ts';
 import { note } from '../upgrade/note.ts';
+import { notePendingUpdates } from '../upgrade/pending-updates.ts';
 import { levelOf, surveyMasters } from '../upgrade/survey.ts';
 import { finalizeTrial, startTrial } from '../upgrade/trial.ts';
 import { willRestart } from '../upgrade/will-restart.ts';
@@ -80,6 +81,14 @@ async function restartMembers(reached: ReachedCluster, options: UpgradeOptions, 
     skipped.length > 0 ? `, except perhaps these nodes, which were not Ready: ${skipped.join(', ')}` : '';
   print(`Every member runs what is installed${exceptions}.`);
   if (trial) (options.trial ? print : note)(`Upgrade: ${describeTrial(trial)}.`);
+  else await remindOfUpdates(reached);
+}
+
+/** The upgrade has succeeded by now, so a failure is only a warning. */
+function remindOfUpdates(reached: ReachedCluster): Promise<void> {
+  return withClient(reached, notePendingUpdates).catch((error: unknown) =>
+    note(`warning: could not read whether an add-on awaits an update: ${describeError(error)}`),
+  );
 }
 
 /** Runs before the first restart, and returns the trial that is then under way. */
@@ -136,6 +145,7 @@ async function finalize(reached: ReachedCluster, timeoutMs: number): Promise<voi
   );
   if (!wasOnTrial && levelOf(survey) >= levels.version03) await markFinal(reached);
   print(wasOnTrial ? 'The upgrade is final: new formats and features are on.' : 'No upgrade is on trial.');
+  await remindOfUpdates(reached);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Finds add-ons and Helm charts that their controllers have marked as failed, and add-ons that await an update. */
 import { builtInAddons } from '../../addons/built-in/index.ts';
-import { hasPendingUpdate } from '../../addons/held-revision.ts';
+import { hasPendingUpdate, keepsEarlierImage } from '../../addons/held-revision.ts';
 import { type HelmChart, helmResources } from '../../addons/helm/types.ts';
 import { type Addon, addonResource } from '../../addons/types.ts';
 import type { Check, Selection } from '../check.ts';
@@ -34,13 +34,24 @@ export function addonProblem({ metadata, status }: Addon): Problem | undefined {
   return problemOf('addon-failed', { kind: 'Addon', name }, `add-on ${name} has failed`, remedy, status.message);
 }
 
-function updateProblem(addon: Addon): Problem | undefined {
+export function updateProblem(addon: Addon): Problem | undefined {
   const name = addon.metadata!.name!;
   const builtIn = builtInAddons.find((one) => one.name === name);
-  if (!builtIn || addon.metadata!.deletionTimestamp || !hasPendingUpdate(builtIn, addon)) return undefined;
-  const message = `add-on ${name} runs the pods of an earlier version. The update ${builtIn.manualUpdate!.effect}`;
-  const remedy = `Once the upgrade is final, run "trimast addon update ${name}", which replaces its pods`;
-  return problemOf('addon-update-pending', { kind: 'Addon', name }, message, remedy);
+  if (!builtIn || addon.metadata!.deletionTimestamp) return undefined;
+  const pending = (message: string, remedy: string) =>
+    problemOf('addon-update-pending', { kind: 'Addon', name }, message, remedy);
+  if (hasPendingUpdate(builtIn, addon)) {
+    const { effect, risk } = builtIn.manualUpdate!;
+    return pending(
+      `add-on ${name} runs the pods of an earlier version. The update ${effect}${risk ? `. Until then, ${risk}` : ''}`,
+      `Once the upgrade is final, run "trimast addon update ${name}", which replaces its pods`,
+    );
+  }
+  if (!keepsEarlierImage(builtIn, addon)) return undefined;
+  return pending(
+    `add-on ${name} still runs ${addon.spec.options!.image}, which lacks the fixes of the pinned image`,
+    `Make ${builtIn.options.image?.default} available to the nodes, then run "trimast addon enable ${name} --set image="`,
+  );
 }
 
 export function chartProblem({ metadata, status }: HelmChart): Problem | undefined {

@@ -146,6 +146,21 @@ test.each<[string, World, string[]]>([
     ['addon-update-pending ingress'],
   ],
   [
+    'an updated add-on that has fallen back to its earlier image',
+    {
+      objects: {
+        addons: [
+          {
+            metadata: { name: 'ingress' },
+            spec: { options: { image: 'docker.io/library/traefik:v3.7.1' } },
+            status: { revision: 2 },
+          },
+        ],
+      },
+    },
+    ['addon-update-pending ingress'],
+  ],
+  [
     'volume backups',
     { objects: { ...brokenVolumes, volumebackuppolicies: [{ ...policy, status: { problem: 'wrong password' } }] } },
     ['volume-repository-failed default', 'volume-backup-failed a', 'volume-backup-stale b', 'volume-backup-held d'],
