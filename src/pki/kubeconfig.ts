@@ -5,6 +5,7 @@ import { type CertificateFiles, writeAtomically } from './pki-directory.ts';
 export interface KubeconfigOptions {
   /** `https://host:port` of the API, as its users reach it. */
   readonly server: string;
+  readonly proxyUrl?: string | undefined;
   readonly clusterName: string;
   readonly userName: string;
   readonly files: CertificateFiles;
@@ -17,7 +18,7 @@ export function renderKubeconfig({ files, ...options }: KubeconfigOptions): stri
 
 /** Like {@link renderKubeconfig}, but takes the PEM data instead of file paths. */
 export function renderKubeconfigWith(
-  { server, clusterName, userName }: Omit<KubeconfigOptions, 'files'>,
+  { server, proxyUrl, clusterName, userName }: Omit<KubeconfigOptions, 'files'>,
   pems: Readonly<Record<'ca' | 'cert' | 'key', Buffer | string>>,
 ): string {
   const embed = (pem: Buffer | string) => Buffer.from(pem).toString('base64');
@@ -29,6 +30,7 @@ export function renderKubeconfigWith(
     `- name: ${JSON.stringify(clusterName)}`,
     '  cluster:',
     `    server: ${server}`,
+    ...(proxyUrl ? [`    proxy-url: ${JSON.stringify(proxyUrl)}`] : []),
     `    certificate-authority-data: ${embed(pems.ca)}`,
     'users:',
     `- name: ${JSON.stringify(userName)}`,

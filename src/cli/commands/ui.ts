@@ -3,6 +3,7 @@
  * signs the browser in with this command's identity.
  */
 import { HttpsTransport } from '../../client/https-transport.ts';
+import { proxyAddress } from '../../client/proxy-agent.ts';
 import { dashboardPath } from '../dashboard/address.ts';
 import { openBrowser } from '../dashboard/open-browser.ts';
 import { type ClusterOptions, reachCluster } from '../reach/index.ts';
@@ -19,7 +20,10 @@ export async function ui(options: ClusterOptions & { readonly open?: boolean }):
   }
   // The code is in the URL fragment, which browsers do not send in requests, so it stays out of access logs.
   const address = `${access.server}${dashboardPath}#code=${code}`;
-  if (options.open !== false && (await openBrowser(address))) {
+  // Without the proxy, the same address might be another server, which would get the code.
+  if (access.proxyUrl)
+    process.stderr.write(`warning: use a browser that connects through the proxy ${proxyAddress(access.proxyUrl)}\n`);
+  else if (options.open !== false && (await openBrowser(address))) {
     process.stdout.write(`The dashboard opens in your browser: ${access.server}${dashboardPath}\n`);
     return;
   }

@@ -1,6 +1,7 @@
 /** `trimast user add|list|revoke`. */
 import { accessSync, constants, existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { proxyAddress } from '../../client/proxy-agent.ts';
 import { renderKubeconfigWith } from '../../pki/kubeconfig.ts';
 import { createKey, proveKey } from '../../pki/new-key.ts';
 import { writeAtomically } from '../../pki/pki-directory.ts';
@@ -46,7 +47,20 @@ export async function userAdd(name: string, options: UserAddOptions): Promise<vo
   const { certificate, authorities, expiresMs } = await callIdentityApi<UserAnswer>(access, 'POST', usersPath, request);
   const server = chosenServer ?? outsideServer(cluster, access);
   const pems = { ca: authorities, cert: certificate, key: key.keyPem };
-  writeAtomically(file, renderKubeconfigWith({ server, clusterName: 'trimast', userName: name }, pems), 0o600);
+  // The new user must not get the administrator's credentials for the proxy.
+  const proxy = access.proxyUrl && proxyAddress(access.proxyUrl);
+  const proxyUrl = chosenServer === undefined ? proxy : undefined;
+  writeAtomically(
+    file,
+    renderKubeconfigWith({ server, proxyUrl, clusterName: 'trimast', userName: name }, pems),
+    0o600,
+  );
+  if (proxy)
+    process.stderr.write(
+      proxyUrl
+        ? `warning: ${file} uses the proxy ${proxy} without credentials. If it needs any, add the user's to "proxy-url"\n`
+        : `warning: ${file} connects to ${server} directly. If it must use the proxy ${proxy}, add "proxy-url"\n`,
+    );
   const scope = namespaces.length === 0 ? 'all namespaces' : namespaces.join(', ');
   process.stdout.write(`Wrote ${file}\n${name} has the role ${role} in ${scope} until ${iso(expiresMs)}.\n`);
 }
