@@ -145,7 +145,7 @@ async function status(session: Session): Promise<void> {
 }
 
 async function cluster(session: Session): Promise<void> {
-  await session.cli('version', { mayGrow: true, varying: [/(?<=^Node\.js )v\S+/, /(?<= on linux )\w+/] });
+  await session.cli('version', { varying: [/(?<=^Node\.js )v\S+/, /(?<= on linux )\w+/] });
   await session.cli('no-such-command');
   await session.cli('member list', { varying: ['BEHIND'] });
   await session.cli('member list -o json', { varying: ['term', 'behind'] });
