@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { missingExports, missingPaths } from './check-released-exports.ts';
+import { missingExports, missingPaths, missingTypes } from './check-released-exports.ts';
 
 const modules = (files: Record<string, string>) => new Map(Object.entries(files));
 const released = modules({ 'src/a.ts': 'export class Old {}\nexport async function* walk() {}\nexport type T = 1;' });
@@ -28,4 +28,13 @@ test('a removed module is reported even if it had only types, and so is a remove
     'src/types.ts',
     'trimast/*',
   ]);
+});
+
+test('a type that is no longer exported is reported, however it was exported', () => {
+  const types = { 'src/b.ts': 'export interface B {}' };
+  const forms = "export type A = 1;\nexport type { C } from './c.ts';\nexport { type D as E } from './d.ts';";
+  const before = modules({ ...types, 'src/a.ts': `${forms}\nexport type * from './b.ts';` });
+  const after = (text: string) => modules({ ...types, 'src/a.ts': text });
+  expect(missingTypes(before, after('type A = 1;'))).toEqual(['A', 'C', 'E', 'B'].map((name) => `src/a.ts#${name}`));
+  expect(missingTypes(before, after("export class A {}\nexport type { C, E };\nexport * from './b.ts';"))).toEqual([]);
 });

@@ -1,6 +1,6 @@
 /**
  * Checks that every module that a release had below `src/`, outside tests and test helpers, is still there, and still
- * exports each of its functions, classes and constants. A module that moves leaves a forwarding module behind.
+ * exports each of its functions, classes, constants and types. A module that moves leaves a forwarding module behind.
  * `check-released-signatures.ts` compares their types.
  *
  * Usage: node tools/check-released-exports.ts COMMIT
@@ -17,6 +17,9 @@ const root = resolve(import.meta.dirname, '..');
 const declaration = /^export (?:declare )?(?:async )?(?:function\*?|(?:abstract )?class|const|let|\* as) (\w+)/gm;
 const list = /^export (?:const )?\{([^}]*)\}/gm;
 const wildcard = /^export \* from '(\.[^']+)'/gm;
+const typeDeclaration = /^export (?:declare )?(?:interface|type|enum) (\w+)/gm;
+const anyList = /^export (?:type )?\{([^}]*)\}/gm;
+const anyWildcard = /^export (?:type )?\* from '(\.[^']+)'/gm;
 
 /** Returns the module's runtime exports, without types. */
 export function exportsOf(path: string, modules: Modules): string[] {
@@ -31,6 +34,14 @@ export function exportsOf(path: string, modules: Modules): string[] {
   return [...new Set([...captured(declaration), ...listed, ...forwarded])];
 }
 
+/** Returns the names that a type import may use: the module's types and its runtime exports. */
+function namesOf(path: string, modules: Modules): string[] {
+  const captured = (pattern: RegExp) => [...(modules.get(path) ?? '').matchAll(pattern)].map((match) => match[1]!);
+  const listed = captured(anyList).flatMap((names) => names.match(/\w+(?=\s*(,|$))/g) ?? []);
+  const forwarded = captured(anyWildcard).flatMap((target) => namesOf(join(dirname(path), target), modules));
+  return [...new Set([...captured(declaration), ...captured(typeDeclaration), ...listed, ...forwarded])];
+}
+
 /** Returns the modules that a program may import: neither test helpers nor ambient declarations. */
 export function publicPaths(modules: Modules): string[] {
   return [...modules.keys()].filter((path) => !/^package\.json$|\/testing\/|\.d\.ts$/.test(path));
@@ -42,6 +53,16 @@ export function missingExports(released: Modules, current: Modules): string[] {
     const kept = new Set(exportsOf(path, current));
     return exportsOf(path, released)
       .filter((name) => !kept.has(name))
+      .map((name) => `${path}#${name}`);
+  });
+}
+
+/** Returns `path#name` for each exported type that is gone. */
+export function missingTypes(released: Modules, current: Modules): string[] {
+  return publicPaths(released).flatMap((path) => {
+    const keptOrValues = new Set([...namesOf(path, current), ...exportsOf(path, released)]);
+    return namesOf(path, released)
+      .filter((name) => !keptOrValues.has(name))
       .map((name) => `${path}#${name}`);
   });
 }
@@ -86,7 +107,7 @@ if (import.meta.main) {
     ...missingPaths(released, current).map(
       (path) => `${path} was an import path of release ${commit}, but is now missing: leave a forwarding module there`,
     ),
-    ...missingExports(released, current).map(
+    ...[...missingExports(released, current), ...missingTypes(released, current)].map(
       (name) => `${name} was exported by release ${commit}, but is now missing: export it again from that path`,
     ),
   ];

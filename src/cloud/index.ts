@@ -218,9 +218,11 @@ function start(controller: Runnable, { signal }: LeaderContext, logger: Logger):
 }
 
 /** @deprecated Use {@link startClouds}. */
-export function startBareMetalCloud(
-  context: LeaderContext,
-  options: Pick<CloudOptions, 'informers' | 'clock' | 'logger'> & { readonly pools: readonly string[] },
-): void {
+export interface BareMetalCloudOptions extends Pick<CloudOptions, 'informers' | 'clock' | 'logger'> {
+  readonly pools: readonly string[];
+}
+
+/** @deprecated Use {@link startClouds}. */
+export function startBareMetalCloud(context: LeaderContext, options: BareMetalCloudOptions): void {
   startBareMetal(context, options, (service) => !isMarked(service));
 }

@@ -11,6 +11,9 @@ import { claimsOf, readShape, relabelled, requiredFeaturesOf, volumeImagesOf } f
 import { resizedRequests } from './resized-requests.ts';
 import type { NodeFacts, PodInfo, PodShape } from './types.ts';
 
+// Release faf274d exports this type from here.
+export type { NodeFacts };
+
 /** The maximum number of cached shapes. Identical pods usually share one. */
 const maxShapes = 10_000;
 

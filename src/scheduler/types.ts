@@ -5,6 +5,9 @@ import type { LabelRequirements } from '../api/meta/label-selector.ts';
 import type { PodMatcher } from './cluster/matcher.ts';
 import type { NodeColumns } from './cluster/node-table.ts';
 
+// Release faf274d exports these types from here.
+export type { FilterPlugin, ScorePlugin } from '../released/scheduler/types.ts';
+
 export type Labels = Readonly<Record<string, string>>;
 
 /**

@@ -8,6 +8,9 @@ import { decodeText } from '../../lib/config/decode-text.ts';
 import type { S3Credentials } from '../../lib/s3/sign.ts';
 import { BackupError } from '../backup-error.ts';
 
+// Release faf274d exports this type from here.
+export type { S3Credentials };
+
 export interface S3Settings {
   /** `https://host[:port]`. The bucket is the first path segment. */
   readonly endpoint: string;
