@@ -13,12 +13,18 @@ const lostReasons: ReadonlySet<string> = new Set(['NodeStatusUnknown', 'NodeStat
 const passingConditions: ReadonlySet<string> = new Set(['PodResizePending', 'PodResizeInProgress']);
 
 export function mergePodStatus(current: PodStatus | undefined, reported: PodStatus): PodStatus {
+  // A report from an abandoned session can arrive after the pod's final one. Controllers have acted on the end by then.
+  if (current && hasEnded(current) && !hasEnded(reported)) return current;
   // Fields missing from a report are removed, except `startTime`, most conditions, and the fields that other components
   // own.
   const { qosClass, nominatedNodeName, resourceClaimStatuses, extendedResourceClaimStatus, startTime } = current ?? {};
   const kept = { qosClass, nominatedNodeName, resourceClaimStatuses, extendedResourceClaimStatus, startTime };
   const lasting = current?.conditions?.filter(({ type }) => !passingConditions.has(type));
   return { ...defined(kept), ...reported, ...conditions({ conditions: lasting }, reported) };
+}
+
+function hasEnded({ phase }: PodStatus): boolean {
+  return phase === 'Succeeded' || phase === 'Failed';
 }
 
 export function mergeNodeStatus(current: NodeStatus | undefined, reported: NodeStatus): NodeStatus {

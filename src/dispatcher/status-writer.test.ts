@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import type { Event } from '../api/generated/types/core-v1.ts';
+import type { Event, Pod, PodStatus } from '../api/generated/types/core-v1.ts';
 import { resources } from '../api/types.ts';
 import { createTestApi } from '../apiserver/testing/test-api.ts';
 import { StatusUpdate_Kind } from '../gen/trimast/dispatcher/v1/dispatcher_pb.ts';
@@ -32,4 +32,25 @@ test('creates the events of a batch in one call, rejects only the invalid ones, 
   expect(await write([event('a'), event('b'), event('e', { count: 2 })])).toEqual([]);
   const { items } = await client.list<Event>(resources.events, { namespace: 'default' });
   expect(items).toMatchObject([event('a'), event('b'), event('e', { count: 2 })]);
+});
+
+test.each(['Succeeded', 'Failed'])('a delayed report does not make a %s pod run again', async (phase) => {
+  const { client } = await createTestApi();
+  const key = { namespace: 'default', name: 'job' };
+  const spec = { nodeName: 'node', automountServiceAccountToken: false, containers: [{ name: 'c', image: 'c' }] };
+  const pod = await client.create<Pod>(resources.pods, { apiVersion: 'v1', kind: 'Pod', metadata: key, spec });
+  const source = { pod: () => undefined, podsRevision: 0 };
+  const writer = new StatusWriter({
+    ...{ client, source, nodeName: 'node', clock: systemClock, logger: silentLogger },
+    signal: new AbortController().signal,
+  } as never);
+  const report = async (status: PodStatus) => {
+    const object = Buffer.from(JSON.stringify(status));
+    const update = { kind: StatusUpdate_Kind.POD_STATUS, ...key, uid: pod.metadata?.uid, object };
+    expect(await writer.write({ updates: [update] } as never)).toEqual([]);
+    return (await client.get<Pod>(resources.pods, key)).status;
+  };
+  await report({ phase, message: 'ended' } as PodStatus);
+  expect(await report({ phase: 'Running' })).toMatchObject({ phase, message: 'ended' });
+  expect(await report({ phase, message: 'cleaned up' } as PodStatus)).toMatchObject({ phase, message: 'cleaned up' });
 });
