@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { Content } from '../../gen/containerd/services/content/v1/content_pb.ts';
+import { Content, WriteAction, type WriteContentRequest } from '../../gen/containerd/services/content/v1/content_pb.ts';
 import { Diff } from '../../gen/containerd/services/diff/v1/diff_pb.ts';
 import { Images } from '../../gen/containerd/services/images/v1/images_pb.ts';
 import { Leases } from '../../gen/containerd/services/leases/v1/leases_pb.ts';
@@ -19,11 +19,16 @@ let socket: string;
 let server: grpc.Server;
 /** The exact names that were written to the image store. */
 let stored: string[];
+/** Whether containerd has lost the files of the blobs that it has on record. */
+let hasLostFiles: boolean;
+/** The blobs whose records were deleted, and those that were then written again. */
+let deleted: string[];
+let written: string[];
 
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'import-test-'));
   socket = join(folder, 'containerd.sock');
-  stored = [];
+  [stored, deleted, written, hasLostFiles] = [[], [], [], false];
   server = new grpc.Server();
   const done: grpc.handleUnaryCall<object, object> = (_call, callback) => callback(null, {});
   server.addService(
@@ -31,6 +36,8 @@ beforeEach(async () => {
       lease: methodDefinition(Leases.method.create),
       release: methodDefinition(Leases.method.delete),
       write: methodDefinition(Content.method.write),
+      read: methodDefinition(Content.method.read),
+      forget: methodDefinition(Content.method.delete),
       label: methodDefinition(Content.method.update),
       store: methodDefinition(Images.method.create),
       look: methodDefinition(ImageService.method.imageStatus),
@@ -39,9 +46,21 @@ beforeEach(async () => {
       lease: done,
       release: done,
       label: done,
-      // Reports that every blob already exists.
-      write: (call: grpc.ServerDuplexStream<object, object>) =>
-        call.once('data', () => call.emit('error', { code: grpc.status.ALREADY_EXISTS, details: 'exists' })),
+      // Reports that a blob already exists, unless its record was deleted.
+      write: (call: grpc.ServerDuplexStream<WriteContentRequest, object>) =>
+        call
+          .on('data', ({ action, expected, offset, data }: WriteContentRequest) => {
+            if (!deleted.includes(expected)) return call.emit('error', { code: grpc.status.ALREADY_EXISTS });
+            if (action === WriteAction.COMMIT) written.push(expected);
+            return call.write({ offset: offset + BigInt(data.length) });
+          })
+          .on('end', () => call.end()),
+      read: (call: grpc.ServerWritableStream<object, object>) =>
+        hasLostFiles ? call.emit('error', { code: grpc.status.NOT_FOUND }) : call.end(),
+      forget: (call: grpc.ServerUnaryCall<{ digest: string }, object>, callback: grpc.sendUnaryData<object>) => {
+        deleted.push(call.request.digest);
+        callback(null, {});
+      },
       store: (
         call: grpc.ServerUnaryCall<{ image: { name: string } }, object>,
         callback: grpc.sendUnaryData<object>,
@@ -108,4 +127,14 @@ it('gives an image its name only after its layers are unpacked and synced', asyn
   await importImage(socket, archive, ['registry.example/a']);
   expect(storedAtCommits).toEqual([[]]);
   expect(stored).toEqual(['registry.example/a:latest']);
+});
+
+it('writes a blob again only if containerd has its record but has lost its file', async () => {
+  const archive = join(folder, 'image.tar');
+  writeFileSync(archive, buildImage({ reference: 'a', files: [{ kind: 'file', name: 'a', data: Buffer.from('a') }] }));
+  await importImage(socket, archive, ['registry.example/a']);
+  expect(deleted).toEqual([]);
+  hasLostFiles = true;
+  await importImage(socket, archive, ['registry.example/a']);
+  expect(written).toHaveLength(3);
 });

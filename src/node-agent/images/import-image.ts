@@ -107,6 +107,39 @@ async function storeBlob(
   blob: Blob,
   leaseId: string,
 ): Promise<void> {
+  if (await writeBlob(content, archive, blob, leaseId)) return;
+  const { digest } = blob.descriptor;
+  // containerd syncs its record of a blob, but not the file's name. After a power cut it can therefore have the record
+  // alone, and refuses the blob for as long as that exists.
+  if (await isFileLost(content, digest)) {
+    await content
+      .unary(Content.method.delete, { digest }, { deadline: Date.now() + CALL_TIMEOUT_MS })
+      .catch((error) => {
+        if (grpcCode(error) !== grpc.status.NOT_FOUND) throw error;
+      });
+    if (await writeBlob(content, archive, blob, leaseId)) return;
+  }
+  await label(content, blob);
+}
+
+async function isFileLost(content: GrpcClient<typeof Content>, digest: string): Promise<boolean> {
+  const limit = { deadline: Date.now() + CALL_TIMEOUT_MS };
+  try {
+    await Array.fromAsync(content.serverStream(Content.method.read, { digest, offset: 0n, size: 1n }, limit));
+    return false;
+  } catch (error) {
+    if (grpcCode(error) !== grpc.status.NOT_FOUND) throw error;
+    return true;
+  }
+}
+
+/** Returns false if containerd already has a record of the blob. */
+async function writeBlob(
+  content: GrpcClient<typeof Content>,
+  archive: ImageArchive,
+  blob: Blob,
+  leaseId: string,
+): Promise<boolean> {
   const { digest, size } = blob.descriptor;
   const ref = `${leaseId}-${digest}`;
   const stream = content.bidiStream(Content.method.write);
@@ -135,10 +168,11 @@ async function storeBlob(
     });
     await nextAnswer(answers, digest);
     stream.end();
+    return true;
   } catch (error) {
     stream.cancel();
     if (grpcCode(error) !== grpc.status.ALREADY_EXISTS) throw error;
-    await label(content, blob);
+    return false;
   }
 }
 

@@ -3,11 +3,13 @@
  * on first use and record the layers without syncing them, so a power cut could leave their files permanently empty.
  */
 import { createHash, randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import * as grpc from '@grpc/grpc-js';
 import { Content } from '../../gen/containerd/services/content/v1/content_pb.ts';
 import { Diff } from '../../gen/containerd/services/diff/v1/diff_pb.ts';
 import { type Mount, Snapshots } from '../../gen/containerd/services/snapshots/v1/snapshots_pb.ts';
 import { RuntimeService } from '../../gen/runtime/v1/api_pb.ts';
+import { syncDirectory } from '../../lib/fs/durable-file.ts';
 import { syncTree } from '../../lib/fs/sync-tree.ts';
 import { containerdClient, grpcCode } from '../runtime/containerd-client.ts';
 import type { Descriptor, ImageArchive } from './image-archive.ts';
@@ -43,9 +45,9 @@ interface RootFileSystem {
 const within = (ms: number) => ({ deadline: Date.now() + ms });
 
 /**
- * Unpacks the image `target` for this host's platform. The blobs of `archive` must already be stored. If containerd
- * uses another snapshotter or cannot apply a layer, unpacking is left to the image's first use, where the pod reports
- * any error. @throws Error when another call to containerd or the sync fails
+ * Unpacks the image `target` for this host's platform. The blobs of `archive` must already be stored, and are synced
+ * too. If containerd uses another snapshotter or cannot apply a layer, unpacking is left to the image's first use,
+ * where the pod reports any error. @throws Error when another call to containerd or the sync fails
  */
 export async function unpackImage(
   socket: string,
@@ -98,7 +100,11 @@ export async function unpackImage(
       .unary(RuntimeService.method.status, { verbose: true }, within(callTimeoutMs))
       .catch(unless(grpc.status.UNIMPLEMENTED));
     if (!status) return;
-    if ((JSON.parse(status.info.config ?? '{}').containerd?.snapshotter ?? snapshotter) !== snapshotter) return;
+    const { containerd, containerdRootDir } = JSON.parse(status.info.config ?? '{}');
+    // containerd does not sync the names of the blobs that it has stored.
+    const blobs = `${containerdRootDir}/io.containerd.content.v1.content/blobs/sha256`;
+    if (containerdRootDir && existsSync(blobs)) await syncDirectory(blobs);
+    if ((containerd?.snapshotter ?? snapshotter) !== snapshotter) return;
     for (const root of await rootFileSystemsOf(archive, target)) await unpack(root);
   } finally {
     for (const client of [runtime, snapshots, diff, content]) client.close();
