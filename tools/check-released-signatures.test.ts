@@ -14,6 +14,7 @@ const union = (values: string) => `export type Kind = ${values};\n${fn('(kind: K
 const handle = (fields: string) => `export interface Handle { ${fields} }\n${fn('(handle: Handle): Handle')}`;
 const klass = (...heads: string[]) =>
   `export class C {\n  #state = 0;\n${heads.map((head) => `  ${head} {\n    throw new Error();\n  }\n`).join('')}}\n${fn('(c: C): C')}`;
+const declared = (parameters: string) => `export declare function f(${parameters}): void;\n`;
 
 const incompatible: Change[] = [
   ['a new required parameter', fn('(a: string): void'), fn('(a: string, b: number): void')],
@@ -31,9 +32,11 @@ const incompatible: Change[] = [
   ["a constructor's new parameter", klass('constructor()'), klass('constructor(a: string)')],
   ['a constant of another type', 'export const f = 1;\n', "export const f = '1';\n"],
   ["an arrow function's removed parameter", 'export const f = (a: 1, b: 2) => a;\n', 'export const f = (a: 1) => a;\n'],
+  ["an entry point's parameter of another type", declared('a?: string'), declared('a?: number')],
 ];
 
 const compatible: Change[] = [
+  ["an entry point's new optional parameter", declared('a: string'), declared('a: string, b?: number')],
   ['a new optional parameter', fn('(a: string): void'), fn('(a: string, b = 1): void')],
   ['a wider parameter', fn('(a: string): void'), fn('(a: string | number): void')],
   ['a new optional option', options('a: string'), options('a: string; b?: number')],
@@ -56,7 +59,8 @@ const compatible: Change[] = [
 ];
 
 const changes = [...incompatible, ...compatible];
-const pathOf = (name: string) => `src/change-${changes.findIndex((change) => change[0] === name)}.ts`;
+const pathOf = (name: string) =>
+  `src/change-${changes.findIndex((change) => change[0] === name)}.${name.includes('entry point') ? 'd.mts' : 'ts'}`;
 let found: Incompatibility[];
 
 beforeAll(() => {

@@ -120,7 +120,25 @@ export function probeRelease(
       add(name, valueProbe(oldType, nowType, at >= 0 && currentText.includes(head), withoutLiterals(oldType, head)));
     }
   }
-  return { modules, probes };
+  return { modules, probes: [...probes, ...entryPointProbes(released, current, currentRoot)] };
+}
+
+/** Probes the values that a `.d.mts` file declares for its JavaScript module, such as `trimast/client`. */
+function entryPointProbes(released: Modules, current: Modules, currentRoot: string): Probe[] {
+  const paths = publicPaths(released).filter((path) => path.endsWith('.d.mts') && current.has(path));
+  return paths.flatMap((path, index) => {
+    const [old, now, module] = [`oldEntry${index}`, `nowEntry${index}`, path.replace(/\.d\.mts$/, '.mjs')];
+    const today = JSON.stringify(join(currentRoot, module));
+    const kept = exportsOf(path, current);
+    const probes = exportsOf(path, released)
+      .filter((name) => kept.includes(name))
+      .map((name) => {
+        const [oldType, nowType] = [`typeof ${old}.${name}`, `typeof ${now}.${name}`];
+        return { subject: `${path}#${name}`, code: `() => { ${valueProbe(oldType, nowType, false, oldType)} };` };
+      });
+    const code = `import type * as ${old} from './${module}'; import type * as ${now} from ${today};`;
+    return [{ subject: path, code }, ...probes];
+  });
 }
 
 /** `rest` is the declaration after the type's name. */
