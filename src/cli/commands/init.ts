@@ -78,8 +78,8 @@ export interface InitOptions extends ScheduleOptions, NodeOptions {
 export interface UnattendedInit {
   /** Identifies the setup in the record of an interrupted run. */
   readonly command: string;
-  /** Lets the other hosts join. It replaces the printed join commands, whose tokens would end up in logs. */
-  admit(config: MasterConfig): Promise<void>;
+  /** Called as the last step. It replaces the printed join commands, whose tokens would end up in logs. */
+  whenInstalled(): void;
 }
 
 interface InitPlan {
@@ -262,7 +262,7 @@ async function finish(
   if (config.hardened) closeUnitFiles();
   if (backup) progress.line(['', afterRestoreAdvice, ...volumeNotes].join('\n'));
   progress.line(`\n${backupAdvice(config.backup)}`);
-  if (unattended) await unattended.admit(config);
+  if (unattended) unattended.whenInstalled();
   else progress.line(await joinCommands(paths, place.address, virtualAddress));
   progress.line(nextSteps(paths, place, services));
 }

@@ -8,7 +8,7 @@ import type { PeerCertificate, TLSSocket } from 'node:tls';
 import { parseCertificates } from '../../lib/tls/pem.ts';
 import { authorityHash, formatJoinToken, parseJoinToken } from '../../server/join/join-token.ts';
 import { machinePorts } from '../../server/join/machine-ports.ts';
-import { authorityProof, type PresharedToken } from '../../server/join/preshared-token.ts';
+import { authorityProof, type PresharedToken, parsePresharedToken } from '../../server/join/preshared-token.ts';
 import type { Introduction } from '../../server/join/types.ts';
 import { CliError } from '../cli-error.ts';
 
@@ -57,6 +57,11 @@ export interface Contact {
 
 /** @throws CliError that says what is wrong and what to do */
 export async function contactMaster(target: Target, tokenText: string, nowMs = Date.now()): Promise<Contact> {
+  if (parsePresharedToken(tokenText.trim()))
+    throw new CliError(
+      'a token from "trimast token generate" works only in the file of "trimast join --config": for --token, create one on a master with "trimast token create"',
+      { exitCode: 2 },
+    );
   const token = parseJoinToken(tokenText.trim());
   if (!token)
     throw new CliError(

@@ -16,11 +16,18 @@ export interface PresharedToken {
   readonly endsMs: number;
 }
 
+const minDistinctCharacters = 12;
 const form = /^(worker|master)\.([a-z2-7]{8})\.([a-z2-7]{24})\.(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/;
 
 export function createPresharedToken(role: JoinRole, endsMs: number): PresharedToken {
   const { id, secret } = createJoinToken(role, '');
+  if (!looksRandom(secret)) return createPresharedToken(role, endsMs);
   return { role, id, secret, endsMs: endsMs - (endsMs % 1_000) };
+}
+
+/** Catches placeholders such as `aaaa…`. A random secret has about 17 different characters. */
+export function looksRandom(secret: string): boolean {
+  return new Set(secret).size >= minDistinctCharacters;
 }
 
 export function formatPresharedToken({ role, id, secret, endsMs }: PresharedToken): string {

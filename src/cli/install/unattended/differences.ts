@@ -28,7 +28,6 @@ export function differences(wanted: Wanted, installed: Installed): string[] {
   const { setup, isFounder } = wanted;
   const { master, agent } = installed;
   const asMaster = isMasterToken(setup.token);
-  const isKnown = setup.masters.some((one) => installed.masters.some((other) => isSameAddress(one, other)));
   const member = master?.members.find(({ id }) => id === master.memberId);
   const ofHost = (name: string, address: string, externalAddress: string | undefined): Comparison[] => [
     ['name', setup.name ?? name, name],
@@ -38,7 +37,7 @@ export function differences(wanted: Wanted, installed: Installed): string[] {
   const comparisons: Comparison[] = [
     ["the token's role", asMaster ? 'master' : 'worker', master ? 'master' : 'worker'],
     ['worker', !asMaster || setup.worker === true, agent !== undefined],
-    ['masters', setup.masters, isKnown ? setup.masters : installed.masters],
+    ['masters', setup.masters, sharesMaster(setup, installed) ? setup.masters : installed.masters],
     ...(master && member ? ofHost(master.name, splitAddress(member.apiAddress).host, master.externalAddress) : []),
     ...(agent ? [...ofHost(agent.nodeName, agent.address, agent.externalAddress), ...ofNode(setup.agent, agent)] : []),
     ...(master && isFounder ? ofCluster(wanted, master) : []),
@@ -47,6 +46,11 @@ export function differences(wanted: Wanted, installed: Installed): string[] {
     .filter(([, a, b]) => !isDeepStrictEqual(a, b) && !(typeof a === 'string' && isSameAddress(a, String(b))))
     .map(([field, a, b]) => `${field}: ${show(a)} in the file, ${show(b)} on this host`);
   return [...new Set(lines)];
+}
+
+/** One common master is enough, because the cluster's members change over time. */
+export function sharesMaster({ masters }: SetupFile, installed: Installed): boolean {
+  return masters.some((one) => installed.masters.some((other) => isSameAddress(one, other)));
 }
 
 function ofNode({ labels = {}, taints = [], ...others }: AgentSettings = {}, agent: AgentConfig): Comparison[] {

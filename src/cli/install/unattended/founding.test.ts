@@ -10,10 +10,11 @@ import { ownHost as host } from '../../../lib/testing/own-host.ts';
 import { masterCertificate } from '../../../pki/identities.ts';
 import { PkiDirectory } from '../../../pki/pki-directory.ts';
 import { authorityHash, formatJoinToken } from '../../../server/join/join-token.ts';
-import { authorityProof, createPresharedToken } from '../../../server/join/preshared-token.ts';
-import { completeToken } from '../contact.ts';
+import { authorityProof, createPresharedToken, formatPresharedToken } from '../../../server/join/preshared-token.ts';
+import { completeToken, contactMaster } from '../contact.ts';
 import { whileOfferingHost } from './empty-host.ts';
 import { type OtherMaster, waitForEmptyMasters } from './founding.ts';
+import { requireSameCluster } from './same-cluster.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'trimast-founding-'));
 const [ours, theirs] = [new PkiDirectory(join(folder, 'ours')), new PkiDirectory(join(folder, 'theirs'))];
@@ -74,7 +75,20 @@ describe('init', () => {
   });
 });
 
+test('an installed host is refused if a listed master has another CA, and warned if none responds', async () => {
+  const [same, rebuilt] = [await serve({}), await serve({ authorities: pemOf(theirs) })];
+  const down = { host, port: await freePort() };
+  expect(await requireSameCluster(pemOf(ours), [down, same])).toBeUndefined();
+  expect(await requireSameCluster(pemOf(ours) + pemOf(theirs), [same, rebuilt])).toBeUndefined();
+  await expect(requireSameCluster(pemOf(ours), [same, rebuilt])).rejects.toThrow('belongs to another cluster');
+  expect(await requireSameCluster(pemOf(ours), [down])).toContain('was not checked');
+});
+
 describe('a joiner with a pre-shared token', () => {
+  test('is told that --token does not take it', async () => {
+    await expect(contactMaster(await serve({}), formatPresharedToken(token))).rejects.toThrow('join --config');
+  });
+
   test('trusts only the CA that the proof is for, and sends only the ID', async () => {
     const tokenProof = authorityProof(token, hashOf(ours));
     const master = await serve({ authorities: pemOf(theirs) + pemOf(ours), tokenProof });

@@ -74,6 +74,10 @@ test('a failed unattended setup is continued by the same file, and is not taken 
   };
   await expect(first.run(fail, true)).rejects.toThrow('not Ready');
   expect(state()).toBe('interrupted');
+  const withMasters = (...masters: string[]) =>
+    hostState(paths, 'file', { ...wanted, setup: { ...wanted.setup, masters } }, unfinished('join'));
+  expect(withMasters('10.0.0.12', '10.0.0.14')).toBe('interrupted');
+  expect(() => withMasters('10.9.0.1')).toThrow('masters: ["10.9.0.1"] in the file');
   expect(() => state('another')).toThrow('with other options was interrupted');
   await unfinished('join').run(async () => undefined, true);
   expect(state()).toBe('complete');

@@ -1,13 +1,17 @@
 /** Decides from this host's files what is left to do for a setup file. It changes nothing. */
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { isSameAddress } from '../../../server/certificates/reserved-names.ts';
 import { knownMembers } from '../../../server/cluster/member-directory.ts';
+import { machinePorts } from '../../../server/join/machine-ports.ts';
 import { loadMasterConfig, splitAddress } from '../../../server/load-config.ts';
 import { withLocalCopy } from '../../../server/settings/local-copy.ts';
 import { CliError } from '../../cli-error.ts';
 import { readAgentConfig } from '../../config-file.ts';
 import type { MachinePaths } from '../machine-paths.ts';
 import type { UnfinishedSetup } from '../unfinished-setup.ts';
-import { differences, type Installed, type Wanted } from './differences.ts';
+import { differences, type Installed, sharesMaster, type Wanted } from './differences.ts';
+import { requireSameCluster } from './same-cluster.ts';
+import { listedAddress, type SetupFile } from './setup-file.ts';
 
 export type HostState = 'new' | 'interrupted' | 'complete';
 
@@ -19,8 +23,9 @@ export function hostState(
   unfinished: UnfinishedSetup<unknown>,
 ): HostState {
   if (!paths.isMaster && !paths.isWorker) return 'new';
-  if (unfinished.plan !== undefined) return 'interrupted';
-  const lines = differences(wanted, readInstalled(paths)).map((line) => `\n  ${line}`);
+  const installed = readInstalled(paths);
+  if (unfinished.plan !== undefined && sharesMaster(wanted.setup, installed)) return 'interrupted';
+  const lines = differences(wanted, installed).map((line) => `\n  ${line}`);
   if (unfinished.exists)
     throw new CliError(
       `a setup of this host with other options was interrupted, and nothing was changed now: repeat that command to finish it${lines.join('')}`,
@@ -32,8 +37,25 @@ export function hostState(
   );
 }
 
-export function completeMessage(file: string): string {
-  return `This host is already set up as ${file} describes. Nothing was changed, and the file's tokens were not used.`;
+/**
+ * Returns the output for a host that matches the file. `own` are its addresses.
+ * @throws CliError if the listed masters belong to another cluster
+ */
+export async function confirmComplete(
+  paths: MachinePaths,
+  file: string,
+  setup: SetupFile,
+  own: readonly string[],
+): Promise<string> {
+  const listed = listedAddress(setup, own);
+  const others = setup.masters.filter((one) => !isSameAddress(one, listed));
+  const { master, agent } = readInstalled(paths);
+  const warning = await requireSameCluster(
+    readFileSync((master ?? agent)!.tls.caFile, 'utf8'),
+    others.map((host) => ({ host, port: machinePorts.api })),
+  );
+  const message = `This host is already set up as ${file} describes. Nothing was changed, and the file's tokens were not used.`;
+  return warning === undefined ? message : `${message}\n${warning}`;
 }
 
 function readInstalled(paths: MachinePaths): Installed {

@@ -2,13 +2,13 @@
 import { Member_Role } from '../../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { isSameAddress } from '../../../server/certificates/reserved-names.ts';
 import { SigningAuthority } from '../../../server/certificates/signing-authority.ts';
-import type { CloudConfig, MasterConfig } from '../../../server/config.ts';
+import type { CloudConfig } from '../../../server/config.ts';
 import { cloudFields } from '../../../server/config-fields.ts';
 import { authorityHash } from '../../../server/join/join-token.ts';
 import { machinePorts } from '../../../server/join/machine-ports.ts';
-import { type PresharedToken, parsePresharedToken } from '../../../server/join/preshared-token.ts';
-import { splitAddress } from '../../../server/load-config.ts';
-import { CliError, describeError } from '../../cli-error.ts';
+import { parsePresharedToken } from '../../../server/join/preshared-token.ts';
+import { loadMasterConfig, splitAddress } from '../../../server/load-config.ts';
+import { CliError } from '../../cli-error.ts';
 import { accessTo, type InitOptions, init } from '../../commands/init.ts';
 import { readPart } from '../../host/read-part.ts';
 import { Progress } from '../../progress.ts';
@@ -19,9 +19,10 @@ import { rightsProblem } from '../preflight-rules.ts';
 import { refuse } from '../prepare.ts';
 import { listTokens, registerToken, revokeToken } from '../token-client.ts';
 import { UnfinishedSetup } from '../unfinished-setup.ts';
+import { type AdmittingCluster, admitHosts, beginAdmission, isAdmitting } from './admission.ts';
 import { waitForEmptyMasters } from './founding.ts';
-import { completeMessage, hostState, requireNoMasterData } from './host-state.ts';
-import { hostOptions, readSetupFile, type SetupFile } from './setup-file.ts';
+import { confirmComplete, hostState, requireNoMasterData } from './host-state.ts';
+import { hostOptions, readSetupFile } from './setup-file.ts';
 import { Wait } from './wait-for-hosts.ts';
 
 export async function initFromFile(file: string, { addons }: Pick<InitOptions, 'addons'>): Promise<void> {
@@ -37,10 +38,10 @@ export async function initFromFile(file: string, { addons }: Pick<InitOptions, '
     cluster.cloudConfig === undefined
       ? undefined
       : readPart<CloudConfig>('cluster.cloudConfig', cluster.cloudConfig, cloudFields);
-  const command = `init with the masters ${setup.masters.join(', ')}`;
+  const command = 'init --config';
   const wanted = { setup, cloud, isFounder: true };
   const state = hostState(paths, file, wanted, new UnfinishedSetup(paths, command, options));
-  if (state === 'complete') return progress.line(completeMessage(file));
+  if (state === 'complete' && !isAdmitting(paths)) return progress.line(await confirmComplete(paths, file, setup, own));
 
   const { address } = options;
   const others = setup.masters.filter((one) => !isSameAddress(one, address));
@@ -60,49 +61,29 @@ export async function initFromFile(file: string, { addons }: Pick<InitOptions, '
       new Wait(setup, 'the other masters to report that they are empty', advice, progress),
     );
   }
-  await init(options, { command, admit: (config) => admitHosts({ paths, address, config, setup, token, progress }) });
+  if (state !== 'complete') await init(options, { command, whenInstalled: () => beginAdmission(paths) });
+  const advice = `The cluster runs. Run this command again to finish, or run "trimast token revoke ${token.id}"`;
+  await admitHosts({
+    paths,
+    cluster: clusterOf(paths, address),
+    masters: setup.masters,
+    masterToken: token,
+    workerToken: parsePresharedToken(setup.cluster?.workerToken ?? ''),
+    wait: new Wait(setup, 'all masters to join', advice, progress),
+    progress,
+  });
 }
 
-interface Admission {
-  readonly paths: MachinePaths;
-  readonly address: string;
-  readonly config: MasterConfig;
-  readonly setup: SetupFile;
-  readonly token: PresharedToken;
-  readonly progress: Progress;
-}
-
-/**
- * Registers the file's tokens. The master token is revoked once all listed masters vote, because it grants the CA key
- * and a cloud's metadata service keeps it readable.
- */
-async function admitHosts({ paths, address, config, setup, token, progress }: Admission): Promise<void> {
+function clusterOf(paths: MachinePaths, address: string): AdmittingCluster {
+  const config = loadMasterConfig(paths.masterConfig);
   const access = accessTo(paths, address);
-  const authority = authorityHash(new SigningAuthority(config.signing!).certificate);
-  const workerToken = parsePresharedToken(setup.cluster?.workerToken ?? '');
-  for (const one of workerToken ? [token, workerToken] : [token]) {
-    const until = new Date(one.endsMs).toISOString();
-    if (one.endsMs <= Date.now()) progress.line(`  Warning: the ${one.role} token expired at ${until}.`);
-    else {
-      await registerToken(access, one, authority);
-      progress.done(`the ${one.role} token ${one.id} is valid until ${until}`);
-    }
-  }
-  const advice = `The cluster runs, and the master token ${token.id} is not revoked. Run this command again to finish`;
-  const wait = new Wait(setup, 'all masters to join', advice, progress);
-  const revokeWhenComplete = async () => {
-    const voters = (await listMembers(config))
-      .filter(({ role }) => role === Member_Role.VOTER)
-      .flatMap(({ record }) => (record ? [splitAddress(record.raftAddress).host] : []));
-    const missing = setup.masters.filter((one) => !voters.some((voter) => isSameAddress(one, voter)));
-    if (missing.length > 0) return `not voting yet: ${missing.join(', ')}`;
-    if ((await listTokens(access)).some(({ id }) => id === token.id)) await revokeToken(access, token.id);
-    return undefined;
+  return {
+    voters: async () =>
+      (await listMembers(config))
+        .filter(({ role }) => role === Member_Role.VOTER)
+        .flatMap(({ record }) => (record ? [splitAddress(record.raftAddress).host] : [])),
+    tokens: async () => (await listTokens(access)).map(({ id }) => id),
+    register: (token) => registerToken(access, token, authorityHash(new SigningAuthority(config.signing!).certificate)),
+    revoke: (id) => revokeToken(access, id),
   };
-  for (;;) {
-    const reason = await revokeWhenComplete().catch(describeError);
-    if (reason === undefined) break;
-    await wait.pause(reason);
-  }
-  progress.done(`all masters vote, and the master token ${token.id} is revoked`);
 }

@@ -12,7 +12,7 @@ import { rightsProblem } from '../preflight-rules.ts';
 import { refuse } from '../prepare.ts';
 import { UnfinishedSetup } from '../unfinished-setup.ts';
 import { whileOfferingHost } from './empty-host.ts';
-import { completeMessage, hostState, requireNoMasterData } from './host-state.ts';
+import { confirmComplete, hostState, requireNoMasterData } from './host-state.ts';
 import { hostOptions, isMasterToken, listedAddress, readSetupFile } from './setup-file.ts';
 import { Wait } from './wait-for-hosts.ts';
 
@@ -26,12 +26,12 @@ export async function joinFromFile(file: string): Promise<void> {
   const options = hostOptions(setup, own);
   const asMaster = isMasterToken(setup.token);
   const unattended = {
-    command: `join the masters ${setup.masters.join(', ')} as ${asMaster ? 'master' : 'worker'}`,
+    command: `join --config as ${asMaster ? 'master' : 'worker'}`,
     asMaster,
   };
   const wanted = { setup, isFounder: false };
   const state = hostState(paths, file, wanted, new UnfinishedSetup(paths, unattended.command, options));
-  if (state === 'complete') return progress.line(completeMessage(file));
+  if (state === 'complete') return progress.line(await confirmComplete(paths, file, setup, own));
   // The remaining steps use the host's certificates, so they need neither a chosen master nor a token.
   if (state === 'interrupted') return join(setup.masters[0]!, { ...options, token: '' }, unattended);
 

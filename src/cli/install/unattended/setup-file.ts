@@ -6,7 +6,8 @@ import type { AgentSettings } from '../../../node-agent/config.ts';
 import { agentSettingFields } from '../../../node-agent/config-fields.ts';
 import { isSameAddress } from '../../../server/certificates/reserved-names.ts';
 import { parseJoinToken } from '../../../server/join/join-token.ts';
-import { parsePresharedToken } from '../../../server/join/preshared-token.ts';
+import { looksRandom, parsePresharedToken } from '../../../server/join/preshared-token.ts';
+import { longestLifeMs } from '../../../server/join/token-registry.ts';
 import { CliError } from '../../cli-error.ts';
 import { newSettingsProblem, readPart } from '../../host/read-part.ts';
 import { parseLife } from '../token-life.ts';
@@ -95,6 +96,14 @@ function setupProblem(setup: SetupFile): string | undefined {
     return 'token is incomplete or malformed: copy it again, or make one with "trimast token generate"';
   if (cluster?.workerToken !== undefined && parsePresharedToken(cluster.workerToken)?.role !== 'worker')
     return 'cluster.workerToken must be a token from "trimast token generate --worker"';
+  for (const { role, secret, endsMs } of [token, cluster?.workerToken ?? ''].flatMap(
+    (one) => parsePresharedToken(one) ?? [],
+  )) {
+    const advice = `make it with "trimast token generate --${role}"`;
+    if (!looksRandom(secret)) return `the ${role} token's secret is not random: ${advice}`;
+    if (endsMs > Date.now() + longestLifeMs)
+      return `the ${role} token expires in more than a year: check the clock, or ${advice}`;
+  }
   if (parseLife(wait) === undefined) return `wait is "${wait}", but must be a duration such as 90s or 1h`;
   if (worker === false && !isMasterToken(token)) return 'worker is false, but the token is for workers';
   if (agent && isMasterToken(token) && !worker) return 'agent applies to a node: add "worker": true';
