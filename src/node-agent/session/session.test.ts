@@ -310,6 +310,34 @@ describe('Session', () => {
     ]);
   });
 
+  it('repeats the status of a pod whose older report may still reach the former master', async () => {
+    const repeats: (() => void)[] = [];
+    const running = start({
+      nowMs: () => systemClock.nowMs(),
+      monotonicMs: () => systemClock.monotonicMs(),
+      setTimer(ms, run) {
+        if (ms < 20_000) return systemClock.setTimer(ms, run);
+        repeats.push(run);
+        return () => {};
+      },
+    });
+    const first = await home();
+    const second = masters.find((master) => master !== first)!;
+    first.acknowledges = false;
+    const pods = ['web', 'db'].map((name) => testPod({}, { name, uid: name }));
+    running.sendPodStatus(pods[0]!, { phase: 'Running', message: 'older' });
+    await first.until(() => first.podStatus('web') !== undefined);
+    statuses = pods.map((pod) => ({ pod, status: { phase: 'Running' } }));
+    first.stop();
+    await second.until(() => second.podStatus('db') !== undefined);
+    const before = second.updates.length;
+    for (const repeat of repeats.splice(0)) repeat();
+    running.sendPodGone(testPod({}, { name: 'last' }));
+    await second.until(() => second.isGone('last'));
+    expect(second.updates.slice(before).map(({ name }) => name)).toEqual(['web', 'last']);
+    expect(second.podStatus('web')).toEqual({ phase: 'Running' });
+  });
+
   it('leaves a master that accepts connections but never responds, and retries on a new connection', async () => {
     const silent = new SilentServer();
     const clock = new ManualClock();

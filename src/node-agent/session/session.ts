@@ -70,6 +70,11 @@ const MAX_RETRY_MS = 2_000;
  */
 const RETURN_MS = 5_000;
 const MAX_RETURN_MS = 600_000;
+/**
+ * When the pods of an unacknowledged batch are reported again after a failover. TCP delivers the batch to the former
+ * master if the link returns within about two minutes, and that master then overwrites the newer statuses.
+ */
+const REPEAT_AFTER_MS: readonly number[] = [30_000, 180_000];
 
 export interface SessionOptions {
   readonly nodeName: string;
@@ -172,6 +177,7 @@ export class Session {
   #cancelWatchdog: (() => void) | undefined;
   #cancelReturn: (() => void) | undefined;
   #returnMs = RETURN_MS;
+  readonly #cancelRepeats = new Set<() => void>();
 
   constructor(options: SessionOptions) {
     this.#options = options;
@@ -221,6 +227,7 @@ export class Session {
     this.#rest.cancel();
     this.#cancelWatchdog?.();
     this.#cancelReturn?.();
+    for (const cancel of this.#cancelRepeats) cancel();
     this.#heartbeats.stop();
     this.#stream?.cancel();
     this.#stream = undefined;
@@ -503,10 +510,26 @@ export class Session {
     this.#heartbeats.setInterval(Number(welcome.heartbeatIntervalMs));
     for (const { pod, status } of this.#options.podStatuses()) this.sendPodStatus(pod, status);
     const batch = this.#outbox.underWay;
-    if (batch) this.#send(batch.sequence, batch.updates);
-    else this.#flush();
+    if (batch) {
+      this.#send(batch.sequence, batch.updates);
+      this.#repeatLater(batch);
+    } else this.#flush();
     if (address === this.#masters.addresses[0]) this.#returnMs = RETURN_MS;
     else this.#returnLater();
+  }
+
+  /** A master does not write a status that is unchanged, so a needless repeat costs little. */
+  #repeatLater({ updates }: Batch): void {
+    const uids = new Set(updates.filter(({ kind }) => kind === StatusUpdate_Kind.POD_STATUS).map(({ uid }) => uid));
+    if (uids.size === 0) return;
+    for (const delayMs of REPEAT_AFTER_MS) {
+      const cancel = this.#options.clock.setTimer(delayMs, () => {
+        this.#cancelRepeats.delete(cancel);
+        for (const { pod, status } of this.#options.podStatuses())
+          if (uids.has(pod.metadata.uid)) this.sendPodStatus(pod, status);
+      });
+      this.#cancelRepeats.add(cancel);
+    }
   }
 
   /**
