@@ -8,7 +8,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { makeInstalledMachines } from '../support/machines/installed.ts';
 import type { MachineSet } from '../support/machines/machine-set.ts';
 import { openTunnel, type Tunnel } from '../support/machines/tunnel.ts';
@@ -91,3 +91,8 @@ for (const { name, run, turn, seed } of cases)
     },
     900_000,
   );
+
+// A cut whose step is never observed falls after the operation, and passes without testing much.
+test.skipIf(process.env.TRIMAST_POWER_CUTS)('each operation was cut while it ran', () => {
+  expect(Object.entries(passed).filter(([, { during }]) => during === 0)).toEqual([]);
+});
