@@ -94,7 +94,7 @@ it('imports images under the normalized names that pods look up', async () => {
 });
 
 /** Makes the fake containerd unpack layers. Returns the names that were stored at each commit of a layer. */
-function serveSnapshots(): string[][] {
+function serveSnapshots(applyFailure?: string): string[][] {
   const storedAtCommits: string[][] = [];
   const source = join(folder, 'layer');
   mkdirSync(source);
@@ -110,7 +110,10 @@ function serveSnapshots(): string[][] {
       status: respond(() => ({})),
       stat: (_call: unknown, callback: grpc.sendUnaryData<object>) => callback({ code: grpc.status.NOT_FOUND }),
       prepare: respond(() => ({ mounts: [{ type: 'bind', source }] })),
-      apply: respond(({ diff }: { diff: { digest: string } }) => ({ applied: { digest: diff.digest } })),
+      apply: applyFailure
+        ? (_call: unknown, callback: grpc.sendUnaryData<object>) =>
+            callback({ code: grpc.status.UNKNOWN, details: applyFailure })
+        : respond(({ diff }: { diff: { digest: string } }) => ({ applied: { digest: diff.digest } })),
       commit: respond(() => {
         storedAtCommits.push([...stored]);
         return {};
@@ -137,4 +140,20 @@ it('writes a blob again only if containerd has its record but has lost its file'
   hasLostFiles = true;
   await importImage(socket, archive, ['registry.example/a']);
   expect(written).toHaveLength(3);
+});
+
+it.each([
+  ['write /var/lib/containerd/a: no space left on device', []],
+  ['write /var/lib/containerd/a: input/output error', []],
+  [
+    'failed to get stream processor for application/x-encrypted: no processor for media-type',
+    ['registry.example/a:latest'],
+  ],
+])('when unpacking fails with "%s", the stored names are %j', async (failure, names) => {
+  serveSnapshots(failure);
+  const archive = join(folder, 'image.tar');
+  writeFileSync(archive, buildImage({ reference: 'a', files: [{ kind: 'file', name: 'a', data: Buffer.from('a') }] }));
+  const imported = importImage(socket, archive, ['registry.example/a']);
+  await (names.length > 0 ? imported : expect(imported).rejects.toThrow(failure));
+  expect(stored).toEqual(names);
 });

@@ -16,8 +16,8 @@ import { containerdClient, grpcCode } from '../runtime/containerd-client.ts';
 import { type Blob, type Descriptor, type ImageArchive, openImageArchive } from './image-archive.ts';
 import { unpackImage } from './unpack-image.ts';
 
-/** The lease expires on its own if this process dies during the import. */
-const LEASE_MS = 60 * 60_000;
+/** The lease expires on its own if this process dies. It outlasts the import of a large image onto a slow disk. */
+const LEASE_MS = 6 * 60 * 60_000;
 const CALL_TIMEOUT_MS = 30_000;
 /** containerd's CRI service notices a new image asynchronously, usually within milliseconds. */
 const CRI_VISIBLE_TIMEOUT_MS = 5_000;

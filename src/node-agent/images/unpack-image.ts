@@ -19,9 +19,14 @@ const applyTimeoutMs = 30 * 60_000;
 /** The only snapshotter that the agent unpacks for. Its mounts name a directory that the agent can sync. */
 const snapshotter = 'overlayfs';
 
+/** containerd reports these with the same code as a layer type that it cannot apply. */
+const diskFailure = /no space left on device|disk quota exceeded|input\/output error|read-only file system/;
+
 const maxJsonBytes = 8 * 2 ** 20;
 const imageConfigType = /\.(container\.image|image\.config)\.v1\+json$/;
 const hostArchitecture = process.arch === 'x64' ? 'amd64' : process.arch;
+/** The architecture that containerd runs if an image has none that matches the host's. */
+const fallbackArchitecture = { amd64: '386', arm64: 'arm' }[hostArchitecture as string];
 
 interface Manifest {
   readonly manifests: readonly Descriptor[];
@@ -47,7 +52,7 @@ const within = (ms: number) => ({ deadline: Date.now() + ms });
 /**
  * Unpacks the image `target` for this host's platform. The blobs of `archive` must already be stored, and are synced
  * too. If containerd uses another snapshotter or cannot apply a layer, unpacking is left to the image's first use,
- * where the pod reports any error. @throws Error when another call to containerd or the sync fails
+ * where the pod reports any error. @throws Error when the disk, the sync or another call to containerd fails
  */
 export async function unpackImage(
   socket: string,
@@ -69,9 +74,10 @@ export async function unpackImage(
     const active = { snapshotter, key: `trimast-unpack-${randomUUID()}` };
     const { mounts } = await snapshots.unary(Snapshots.method.prepare, { ...active, parent }, within(callTimeoutMs));
     const request = { diff: { mediaType: layer.mediaType, digest: layer.digest, size: BigInt(layer.size) }, mounts };
-    const response = await diff
-      .unary(Diff.method.apply, request, within(applyTimeoutMs))
-      .catch(unless(grpc.status.UNKNOWN, grpc.status.UNIMPLEMENTED, grpc.status.NOT_FOUND));
+    const response = await diff.unary(Diff.method.apply, request, within(applyTimeoutMs)).catch((error: Error) => {
+      if (diskFailure.test(error.message)) throw error;
+      return unless(grpc.status.UNKNOWN, grpc.status.UNIMPLEMENTED, grpc.status.NOT_FOUND)(error);
+    });
     if (response?.applied?.digest !== diffId) return false;
     await syncTree(layerDirectory(mounts));
     await snapshots
@@ -105,7 +111,10 @@ export async function unpackImage(
     const blobs = `${containerdRootDir}/io.containerd.content.v1.content/blobs/sha256`;
     if (containerdRootDir && existsSync(blobs)) await syncDirectory(blobs);
     if ((containerd?.snapshotter ?? snapshotter) !== snapshotter) return;
-    for (const root of await rootFileSystemsOf(archive, target)) await unpack(root);
+    let roots = await rootFileSystemsOf(archive, target, hostArchitecture);
+    if (roots.length === 0 && fallbackArchitecture)
+      roots = await rootFileSystemsOf(archive, target, fallbackArchitecture);
+    for (const root of roots) await unpack(root);
   } finally {
     for (const client of [runtime, snapshots, diff, content]) client.close();
   }
@@ -121,15 +130,15 @@ function chainIds(diffIds: readonly string[]): string[] {
   return chain;
 }
 
-/** Returns the root file systems below a manifest or an index that are in the archive and fit this host. */
-async function rootFileSystemsOf(archive: ImageArchive, target: Descriptor): Promise<RootFileSystem[]> {
+/** Returns the root file systems below a manifest or an index that are in the archive and fit `wanted`. */
+async function rootFileSystemsOf(archive: ImageArchive, target: Descriptor, wanted: string): Promise<RootFileSystem[]> {
   if (!/manifest|index/.test(target.mediaType)) return [];
   const { manifests, config, layers = [] } = await readJson<Manifest>(archive, target);
-  if (manifests) return (await Promise.all(manifests.map((child) => rootFileSystemsOf(archive, child)))).flat();
+  if (manifests) return (await Promise.all(manifests.map((child) => rootFileSystemsOf(archive, child, wanted)))).flat();
   if (!config || !imageConfigType.test(config.mediaType)) return [];
   const { os, architecture, rootfs } = await readJson<ImageConfig>(archive, config);
   const diffIds = rootfs?.diff_ids ?? [];
-  const fits = (os || 'linux') === 'linux' && (architecture || hostArchitecture) === hostArchitecture;
+  const fits = (os || 'linux') === 'linux' && (architecture || hostArchitecture) === wanted;
   return fits && diffIds.length > 0 && diffIds.length === layers.length
     ? [{ configDigest: config.digest, layers, diffIds }]
     : [];
