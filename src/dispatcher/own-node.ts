@@ -1,6 +1,6 @@
 /**
- * Reduces a Node to what its own agent receives: pod CIDRs, labels, taints and addresses. The network stream carries
- * the other nodes. Pure.
+ * Reduces a Node to what its own agent receives: pod CIDRs, labels, taints, addresses and the volumes in use. The
+ * network stream carries the other nodes. Pure.
  */
 import type { Node } from '../api/generated/types/core-v1.ts';
 
@@ -12,7 +12,7 @@ export function ownNode({ metadata, spec, status }: Node): Node {
     kind: 'Node',
     metadata: { name, uid, resourceVersion, labels },
     spec: { podCIDR, podCIDRs, taints },
-    status: { addresses: status?.addresses },
+    status: { addresses: status?.addresses, ...(status?.volumesInUse && { volumesInUse: status.volumesInUse }) },
   };
 }
 

@@ -3,8 +3,9 @@
  * conditions are merged by type, so those of other owners (PodScheduled, readiness gates, NetworkUnavailable) are kept.
  * Pure.
  */
-import type { NodeStatus, PodStatus } from '../api/generated/types/core-v1.ts';
+import type { NodeStatus, Pod, PodStatus } from '../api/generated/types/core-v1.ts';
 import { isExtendedResource } from '../api/meta/extended-resources.ts';
+import { mirrorAnnotation } from '../api/meta/pod-references.ts';
 
 /** The reasons that the node lifecycle controller writes for a lost node, in both Trimast and Kubernetes. */
 const lostReasons: ReadonlySet<string> = new Set(['NodeStatusUnknown', 'NodeStatusNeverUpdated']);
@@ -13,14 +14,20 @@ const lostReasons: ReadonlySet<string> = new Set(['NodeStatusUnknown', 'NodeStat
 const passingConditions: ReadonlySet<string> = new Set(['PodResizePending', 'PodResizeInProgress']);
 
 export function mergePodStatus(current: PodStatus | undefined, reported: PodStatus): PodStatus {
-  // A report from an abandoned session can arrive after the pod's final one. Controllers have acted on the end by then.
-  if (current && hasEnded(current) && !hasEnded(reported)) return current;
   // Fields missing from a report are removed, except `startTime`, most conditions, and the fields that other components
   // own.
   const { qosClass, nominatedNodeName, resourceClaimStatuses, extendedResourceClaimStatus, startTime } = current ?? {};
   const kept = { qosClass, nominatedNodeName, resourceClaimStatuses, extendedResourceClaimStatus, startTime };
   const lasting = current?.conditions?.filter(({ type }) => !passingConditions.has(type));
   return { ...defined(kept), ...reported, ...conditions({ conditions: lasting }, reported) };
+}
+
+/**
+ * Whether the report would take the pod back out of its final phase, on which controllers have acted. Such a report
+ * comes from an abandoned session. A mirror pod is exempt, because its static pod can start again.
+ */
+export function revivesPod({ metadata, status }: Pod, reported: PodStatus): boolean {
+  return hasEnded(status ?? {}) && !hasEnded(reported) && metadata?.annotations?.[mirrorAnnotation] === undefined;
 }
 
 function hasEnded({ phase }: PodStatus): boolean {

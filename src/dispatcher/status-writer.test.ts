@@ -34,11 +34,16 @@ test('creates the events of a batch in one call, rejects only the invalid ones, 
   expect(items).toMatchObject([event('a'), event('b'), event('e', { count: 2 })]);
 });
 
-test.each(['Succeeded', 'Failed'])('a delayed report does not make a %s pod run again', async (phase) => {
+test.each([
+  ['Succeeded', 'regular', 'Succeeded'],
+  ['Failed', 'regular', 'Failed'],
+  ['Failed', 'mirror', 'Running'],
+])('a Running report leaves a %s %s pod %s', async (phase, kind, expected) => {
   const { client } = await createTestApi();
   const key = { namespace: 'default', name: 'job' };
+  const metadata = { ...key, annotations: kind === 'mirror' ? { 'kubernetes.io/config.mirror': 'hash' } : {} };
   const spec = { nodeName: 'node', automountServiceAccountToken: false, containers: [{ name: 'c', image: 'c' }] };
-  const pod = await client.create<Pod>(resources.pods, { apiVersion: 'v1', kind: 'Pod', metadata: key, spec });
+  const pod = await client.create<Pod>(resources.pods, { apiVersion: 'v1', kind: 'Pod', metadata, spec });
   const source = { pod: () => undefined, podsRevision: 0 };
   const writer = new StatusWriter({
     ...{ client, source, nodeName: 'node', clock: systemClock, logger: silentLogger },
@@ -51,6 +56,6 @@ test.each(['Succeeded', 'Failed'])('a delayed report does not make a %s pod run 
     return (await client.get<Pod>(resources.pods, key)).status;
   };
   await report({ phase, message: 'ended' } as PodStatus);
-  expect(await report({ phase: 'Running' })).toMatchObject({ phase, message: 'ended' });
+  expect(await report({ phase: 'Running' })).toMatchObject({ phase: expected });
   expect(await report({ phase, message: 'cleaned up' } as PodStatus)).toMatchObject({ phase, message: 'cleaned up' });
 });

@@ -18,7 +18,7 @@ import type { AssignmentSource } from './assignment-source.ts';
 import { groupEvents } from './event-groups.ts';
 import type { NodeStatusKeeper } from './node-status-keeper.ts';
 import { isDefinite, type RetryOptions, retry } from './retry.ts';
-import { mergePodStatus } from './status-merge.ts';
+import { mergePodStatus, revivesPod } from './status-merge.ts';
 
 export type Refusal = Pick<StatusRefusal, 'index' | 'reason' | 'message'>;
 
@@ -119,6 +119,7 @@ export class StatusWriter {
       if (current.metadata?.uid !== uid)
         return new ApiError('Conflict', `pod "${name}" has uid ${current.metadata?.uid}, not ${uid}`);
       this.#requireOwn(current);
+      if (revivesPod(current, reported)) return undefined;
       const status = mergePodStatus(current.status, reported);
       if (source.podsRevision >= this.#writtenRevision && isSameStatus(status, current.status)) return undefined;
       const written = await client.update<Pod>(resources.pods, { ...current, status }, 'status');

@@ -269,3 +269,15 @@ it('knows its assignments from a master or from its cache, and not without both'
   expect((await start(new FakeRuntime(Date.now), { wantedFile })).areAssignmentsKnown).toBe(true);
   expect((await start(new FakeRuntime(Date.now))).areAssignmentsKnown).toBe(false);
 });
+
+it("reports its volumes again when the Node's stored volumesInUse was overwritten", async () => {
+  const volumesInUse = ['kubernetes.io/csi/disks^a'];
+  await start(new FakeRuntime(Date.now), { volumesInUse });
+  const reports = () => master.updates.filter(({ kind }) => kind === StatusUpdate_Kind.NODE_STATUS);
+  master.set({ ...node, status: { volumesInUse } } as typeof node, testPod());
+  await master.until(() => phase('web') === 'Running');
+  const before = reports().length;
+  master.set(node);
+  await master.until(() => reports().length > before);
+  expect(reports().at(-1)!.object).toMatchObject({ volumesInUse });
+});

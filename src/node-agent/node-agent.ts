@@ -657,6 +657,9 @@ class RunningNode implements NodeAgent {
     const node = this.#wanted.get('nodes', '', this.#options.identity.name) as Node | undefined;
     const [podCidr] = podRanges(node);
     if (podCidr !== undefined) this.#options.onPodCidr?.(podCidr);
+    // A late report from an abandoned session can erase a volume, which could then be detached while it is mounted.
+    if (String(node?.status?.volumesInUse ?? []) !== String(this.#volumesInUse))
+      this.#reportedAtMs = Number.NEGATIVE_INFINITY;
     this.#checkHealthIn(0);
   }
 

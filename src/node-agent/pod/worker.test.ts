@@ -293,6 +293,15 @@ describe('PodWorker', () => {
     expect([...runtime.specs.values()][0]?.env).toEqual([{ name: 'A', value: '1' }]);
   });
 
+  it('stops a running pod that another writer has marked as Failed', async () => {
+    const pod = testPod();
+    start(pod);
+    await until(() => last()?.phase === 'Running');
+    worker.update({ ...pod, status: { ...last(), phase: 'Failed' } });
+    await until(() => last()?.containerStatuses?.[0]?.state?.terminated !== undefined);
+    expect(last()?.phase).toBe('Failed');
+  });
+
   it('keeps the pod Ready while a container is replaced with an image that is already on the node', async () => {
     const pod = testPod();
     start(pod);

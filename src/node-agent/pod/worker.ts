@@ -448,16 +448,17 @@ export class PodWorker {
 
 /**
  * Hashes the parts of a Pod that affect the worker. It omits the agent's own status, which comes back after every
- * write.
+ * write, except for a final phase, which others may set.
  */
 function fingerprint({ metadata, spec, status }: WantedPod): string {
   const { labels, annotations, deletionTimestamp, deletionGracePeriodSeconds } = metadata;
   const gates = (spec.readinessGates ?? []).map(
     ({ conditionType }) => status?.conditions?.find(({ type }) => type === conditionType)?.status,
   );
+  const hasEnded = status?.phase === 'Succeeded' || status?.phase === 'Failed';
   return hash(
     'sha256',
-    JSON.stringify([spec, labels, annotations, deletionTimestamp, deletionGracePeriodSeconds, gates]),
+    JSON.stringify([spec, labels, annotations, deletionTimestamp, deletionGracePeriodSeconds, gates, hasEnded]),
     'base64',
   );
 }

@@ -326,6 +326,7 @@ describe('Session', () => {
     first.acknowledges = false;
     const pods = ['web', 'db'].map((name) => testPod({}, { name, uid: name }));
     running.sendPodStatus(pods[0]!, { phase: 'Running', message: 'older' });
+    running.sendNodeStatus({});
     await first.until(() => first.podStatus('web') !== undefined);
     statuses = pods.map((pod) => ({ pod, status: { phase: 'Running' } }));
     first.stop();
@@ -334,7 +335,7 @@ describe('Session', () => {
     for (const repeat of repeats.splice(0)) repeat();
     running.sendPodGone(testPod({}, { name: 'last' }));
     await second.until(() => second.isGone('last'));
-    expect(second.updates.slice(before).map(({ name }) => name)).toEqual(['web', 'last']);
+    expect(second.updates.slice(before).map(({ name }) => name)).toEqual(['node-1', 'web', 'last']);
     expect(second.podStatus('web')).toEqual({ phase: 'Running' });
   });
 

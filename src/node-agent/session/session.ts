@@ -71,7 +71,7 @@ const MAX_RETRY_MS = 2_000;
 const RETURN_MS = 5_000;
 const MAX_RETURN_MS = 600_000;
 /**
- * When the pods of an unacknowledged batch are reported again after a failover. TCP delivers the batch to the former
+ * When the statuses of an unacknowledged batch are reported again after a failover. TCP delivers it to the former
  * master if the link returns within about two minutes, and that master then overwrites the newer statuses.
  */
 const REPEAT_AFTER_MS: readonly number[] = [30_000, 180_000];
@@ -177,6 +177,7 @@ export class Session {
   #cancelWatchdog: (() => void) | undefined;
   #cancelReturn: (() => void) | undefined;
   #returnMs = RETURN_MS;
+  #nodeStatus: NodeStatus | undefined;
   readonly #cancelRepeats = new Set<() => void>();
 
   constructor(options: SessionOptions) {
@@ -360,6 +361,7 @@ export class Session {
   /** `onKept` is called when a master has stored this status or a later one. */
   sendNodeStatus(status: NodeStatus, onKept?: () => void): void {
     if (onKept) this.#nodeStatusWaiters.next.push(onKept);
+    this.#nodeStatus = status;
     this.#report({ kind: StatusUpdate_Kind.NODE_STATUS, name: this.#options.nodeName, object: encode(status) });
   }
 
@@ -519,12 +521,16 @@ export class Session {
   }
 
   /** A master does not write a status that is unchanged, so a needless repeat costs little. */
-  #repeatLater({ updates }: Batch): void {
-    const uids = new Set(updates.filter(({ kind }) => kind === StatusUpdate_Kind.POD_STATUS).map(({ uid }) => uid));
-    if (uids.size === 0) return;
+  #repeatLater(batch: Batch): void {
+    const hasNode = hasNodeStatus(batch);
+    const uids = new Set(
+      batch.updates.filter(({ kind }) => kind === StatusUpdate_Kind.POD_STATUS).map(({ uid }) => uid),
+    );
+    if (uids.size === 0 && !hasNode) return;
     for (const delayMs of REPEAT_AFTER_MS) {
       const cancel = this.#options.clock.setTimer(delayMs, () => {
         this.#cancelRepeats.delete(cancel);
+        if (hasNode && this.#nodeStatus) this.sendNodeStatus(this.#nodeStatus);
         for (const { pod, status } of this.#options.podStatuses())
           if (uids.has(pod.metadata.uid)) this.sendPodStatus(pod, status);
       });
