@@ -64,3 +64,18 @@ test.each<[Call, object, string]>([
   const options = Object.assign(Object.create(Object.defineProperty({}, name, { get: () => 'a' })), own);
   expect(() => accepted(call, options)).toThrow(`unknown option "${name}"`);
 });
+
+test.each(['deleteCollection', 'list', 'connect'] as const)('%s refuses a promise of options', (call) => {
+  expect(() => tolerateOptions(call, Promise.resolve({}), () => {})).toThrow('await');
+});
+
+test.each<[Call, object, string]>([
+  ['delete', {}, 'isForced'],
+  ['deleteCollection', { namespace: 'a', labelSelector: 'k=v' }, 'description'],
+  ['list', {}, 'fields'],
+  ['connect', {}, 'configDir'],
+  ['connect', {}, 'serverPort'],
+])('%s with %j ignores the unrelated getter %s', (call, own, name) => {
+  const options = Object.assign(Object.create(Object.defineProperty({}, name, { get: () => 'a' })), own);
+  expect(accepted(call, options)).toEqual(own);
+});

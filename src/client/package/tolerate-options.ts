@@ -2,6 +2,7 @@
  * Accepts the loose options of JavaScript callers where that is harmless. What remains goes to `checkOptions`, which
  * refuses everything that could change which cluster, objects or effect a call has. Pure.
  */
+import { ApiError } from '../../api/status.ts';
 import { type Call, checkOptions, knownOptions } from './check-options.ts';
 
 const readingCalls: readonly Call[] = ['get', 'list', 'watch', 'informer'];
@@ -14,13 +15,15 @@ const harmlessInReads = /^(name|watch|allowWatchBookmarks)$/;
 type Lookalikes = readonly (readonly [RegExp, string])[];
 const filterLookalikes: Lookalikes = [
   [/namespace|^ns$/i, 'namespace'],
-  [/field/i, 'fieldSelector'],
+  [/^field$|field.*select/i, 'fieldSelector'],
   [/label|^(?!.*field).*select|filter|query|where/i, 'labelSelector'],
 ];
 const clusterLookalikes: Lookalikes = [
-  [/kube|config|cluster|server/i, 'kubeconfig'],
+  [/kube|^config(File|Path)?$|^cluster|^server(Url|Address)?$/i, 'kubeconfig'],
   [/context|^ctx$/i, 'context'],
 ];
+/** Names that may be meant to narrow a deletion, or to spare its dependents. */
+const deletionLookalikes = /name|uid|version|condition|field|grace|propagat|cascad|orphan/i;
 /** These options do not change what a write does to an object's content, or which cluster it goes to. */
 const harmlessEverywhere = /^(timeout(Ms|Seconds)?|signal|pretty|fieldManager)$/;
 
@@ -31,6 +34,9 @@ const harmlessEverywhere = /^(timeout(Ms|Seconds)?|signal|pretty|fieldManager)$/
 export function tolerateOptions<T>(call: Call, options: T, onIgnored: (message: string) => void): T {
   if (options === undefined || options === null) return undefined as T;
   if (typeof options !== 'object') checkOptions(call, options);
+  // A promise has no options of its own, so the call would select every object, or the default cluster.
+  if (typeof Reflect.get(options as object, 'then') === 'function')
+    throw new ApiError('BadRequest', `${call}: the options are a promise; await it first`);
   const types = knownOptions(call);
   const kept: [string, unknown][] = [];
   for (const name of namesOf(options as object, types)) {
@@ -62,11 +68,14 @@ function namesOf(options: object, types: object): string[] {
 }
 
 /**
- * A class may have members that are not meant as options. They are ignored, except in a deletion, or if they resemble a
- * dry run, or a filter or a choice of cluster that the options do not otherwise have.
+ * A class may have members that are not meant as options. They are ignored, unless the call would delete a whole
+ * collection, or they resemble a dry run, a limit on a deletion, or a filter or cluster that the options do not name.
  */
 function isUnrelated(call: Call, options: object, name: string): boolean {
-  if (Object.hasOwn(options, name) || call.startsWith('delete') || /dry/i.test(name)) return false;
+  if (Object.hasOwn(options, name) || /dry/i.test(name)) return false;
+  if (call.startsWith('delete') && deletionLookalikes.test(name)) return false;
+  const isFiltered = Reflect.get(options, 'labelSelector') || Reflect.get(options, 'fieldSelector');
+  if (call === 'deleteCollection' && !isFiltered) return false;
   const lookalikes = call === 'connect' ? clusterLookalikes : filterLookalikes;
   return lookalikes.every(([pattern, option]) => !pattern.test(name) || Reflect.get(options, option));
 }
