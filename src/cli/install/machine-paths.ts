@@ -33,6 +33,10 @@ export class MachinePaths {
   get containerdConfig(): string {
     return join(this.configDir, 'containerd.toml');
   }
+  /** Exists until `init --config` has admitted the other hosts (`unattended/admission.ts`). */
+  get admissionFile(): string {
+    return join(this.configDir, 'admission.json');
+  }
   /** The administrator's kubeconfig, which only masters have. */
   get kubeconfig(): string {
     return join(this.configDir, 'kubeconfig');

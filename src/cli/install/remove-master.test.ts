@@ -32,6 +32,7 @@ test("removing the master's files from a host that stays a worker keeps the node
   for (const name of [...nodes, ...masters, 'm1.epoch.json', 'front-proxy/ca.key']) put(inPki(name));
   const [credentialsFile, caFile] = ['s3-credentials', 'company.crt'].map((name) => put(join(paths.configDir, name)));
   put(paths.kubeconfig);
+  put(join(paths.configDir, 'admission.json'));
   put(paths.agentConfig, JSON.stringify({ logs: { caFile } }));
   const backup = { schedule: '1h', to: 's3://bucket', s3: { credentialsFile, caFile } };
   removeFiles(masterFiles(paths, { ...config, backup }));

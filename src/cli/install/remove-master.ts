@@ -24,7 +24,7 @@ export function masterFiles(paths: MachinePaths, config: MasterConfig): string[]
     .filter((file) => names.some((name) => file === name || file.startsWith(`${name}.`)))
     .map((file) => join(paths.pkiDir, file));
   const agent = paths.isWorker ? readFileSync(paths.agentConfig, 'utf8') : '';
-  return [...shared, ...inPki, paths.frontProxyDir, paths.kubeconfig].filter(
+  return [...shared, ...inPki, paths.frontProxyDir, paths.kubeconfig, paths.admissionFile].filter(
     (file) => !(paths.isWorker && file === paths.caFile) && !agent.includes(JSON.stringify(file)),
   );
 }

@@ -19,10 +19,15 @@ export async function createToken(
 }
 
 /** `authority` is the hash of the cluster's CA. */
-export async function registerToken(access: ClusterAccess, token: PresharedToken, authority: string): Promise<void> {
+export async function registerToken(
+  access: ClusterAccess,
+  token: PresharedToken,
+  authority: string,
+  isPending = false,
+): Promise<void> {
   const { id, role, secret, endsMs } = token;
   const proof = authorityProof(token, authority);
-  const order: PresharedOrder = { id, role, endsMs, secretHash: secretHash(secret), proof };
+  const order: PresharedOrder = { id, role, endsMs, secretHash: secretHash(secret), proof, isPending };
   await call(access, 'POST', `${path}/preshared`, order);
 }
 

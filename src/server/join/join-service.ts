@@ -170,7 +170,8 @@ class Joining {
 
   async #register(order: PresharedOrder): Promise<object> {
     const { id, role, createdMs, endsMs } = await this.#tokens.register(order);
-    this.#options.logger.info({ token: id, role, endsMs }, 'a pre-shared join token was registered');
+    const isPending = Boolean(order.isPending);
+    this.#options.logger.info({ token: id, role, endsMs, isPending }, 'a pre-shared join token was registered');
     return { id, role, createdMs, endsMs };
   }
 

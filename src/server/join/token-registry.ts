@@ -4,7 +4,7 @@
  */
 import { ApiError } from '../../api/status.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { prefixEnd, type Store } from '../../store/types.ts';
+import { prefixEnd, type Store, type Transaction } from '../../store/types.ts';
 import {
   createJoinToken,
   formatJoinToken,
@@ -14,6 +14,7 @@ import {
   parseJoinToken,
   secretHash,
 } from './join-token.ts';
+import { PresharedHistory } from './preshared-history.ts';
 import type { PresharedOrder } from './types.ts';
 
 const prefix = '/registry/trimast/join-tokens/';
@@ -40,10 +41,12 @@ export interface TokenRecord {
 export class TokenRegistry {
   readonly #store: Store;
   readonly #clock: Pick<Clock, 'nowMs'>;
+  readonly #history: PresharedHistory;
 
   constructor(store: Store, clock: Pick<Clock, 'nowMs'>) {
     this.#store = store;
     this.#clock = clock;
+    this.#history = new PresharedHistory(store);
   }
 
   /**
@@ -52,15 +55,21 @@ export class TokenRegistry {
    */
   async create(role: JoinRole, lifeMs: number, authority: string): Promise<{ token: string; record: TokenRecord }> {
     const token = createJoinToken(role, authority);
-    const record = await this.#add({ id: token.id, role, secretHash: secretHash(token.secret) }, lifeMs);
+    requireLife(lifeMs);
+    await this.#store.linearizable();
+    const createdMs = this.#clock.nowMs();
+    const record = { id: token.id, role, secretHash: secretHash(token.secret), createdMs, endsMs: createdMs + lifeMs };
+    await this.#store.transact({ compare: [], success: this.#adding(record) });
     return { token: formatJoinToken(token), record };
   }
 
   /**
-   * Stores a pre-shared token, unless it is stored already.
-   * @throws ApiError for an invalid order, an ID that another token has, or too many tokens
+   * Stores a pre-shared token, unless it is stored already. A pending one can be revoked, but is not valid yet.
+   * @throws ApiError Gone for a revoked token; also for an invalid order, an ID in use, or too many tokens
    */
-  async register({ id, role, secretHash: hash, endsMs, proof }: PresharedOrder): Promise<TokenRecord> {
+  async register(order: PresharedOrder): Promise<TokenRecord> {
+    const { id, role, secretHash: hash, endsMs, proof } = order;
+    const isPending = Boolean(order.isPending);
     const isDigest = (text: unknown) => typeof text === 'string' && /^[0-9a-f]{64}$/.test(text);
     const isId = typeof id === 'string' && /^[a-z2-7]{8}$/.test(id);
     if (!isId || !joinRoles.includes(role) || !isDigest(hash) || !isDigest(proof) || !Number.isSafeInteger(endsMs))
@@ -70,9 +79,20 @@ export class TokenRegistry {
       );
     await this.#store.linearizable();
     const known = this.#get(id);
-    if (!known) return this.#add({ id, role, secretHash: hash, endsMs, proof }, endsMs - this.#clock.nowMs());
-    if (known.secretHash === hash && known.role === role) return known;
-    throw new ApiError('Conflict', `another token has the ID ${id}: generate a new token`);
+    const entry = this.#history.get(id);
+    if ([known, entry].some((one) => one && (one.secretHash !== hash || one.role !== role)))
+      throw new ApiError('Conflict', `another token has the ID ${id}: generate a new token`);
+    if (known) return known;
+    if (entry && !entry.isPending)
+      throw new ApiError('Gone', `the token ${id} was revoked or has expired: generate a new token`);
+    const createdMs = this.#clock.nowMs();
+    requireLife(endsMs - createdMs);
+    const record = { id, role, secretHash: hash, proof, createdMs, endsMs };
+    const { compare, success } = this.#history.record({ id, role, secretHash: hash, endsMs, isPending }, createdMs);
+    const adding = isPending ? [] : this.#adding(record);
+    const { succeeded } = await this.#store.transact({ compare, success: [...success, ...adding] });
+    if (!succeeded) throw new ApiError('Conflict', `the token ${id} was changed at the same time: try again`);
+    return record;
   }
 
   /** Returns the proof of a pre-shared token. It reads only this replica, because the caller is anonymous. */
@@ -80,14 +100,9 @@ export class TokenRegistry {
     return this.#get(id)?.proof;
   }
 
-  async #add(
-    token: Omit<TokenRecord, 'createdMs' | 'endsMs'> & { endsMs?: number },
-    lifeMs: number,
-  ): Promise<TokenRecord> {
-    if (!(lifeMs > 0 && lifeMs <= longestLifeMs))
-      throw new ApiError('BadRequest', "a token's lifetime must be positive and at most a year");
-    await this.#store.linearizable();
-    const nowMs = this.#clock.nowMs();
+  /** Returns the operations that make a token valid. @throws ApiError TooManyRequests */
+  #adding(record: TokenRecord): Transaction['success'] {
+    const nowMs = record.createdMs;
     const all = this.#all().sort((a, b) => a.endsMs - b.endsMs);
     if (all.filter(({ endsMs }) => endsMs > nowMs).length >= maxTokens)
       throw new ApiError(
@@ -97,15 +112,10 @@ export class TokenRegistry {
     // Fewer than `maxTokens` are valid and they are sorted last, so the surplus contains only expired tokens.
     const surplus = all.length + 1 - maxTokens;
     const forgotten = all.filter(({ endsMs }, index) => index < surplus || endsMs + rememberedMs < nowMs);
-    const record = { ...token, createdMs: nowMs, endsMs: token.endsMs ?? nowMs + lifeMs };
-    await this.#store.transact({
-      compare: [],
-      success: [
-        { type: 'put', key: prefix + token.id, value: Buffer.from(JSON.stringify(record)) },
-        ...forgotten.map((old) => ({ type: 'delete', key: prefix + old.id }) as const),
-      ],
-    });
-    return record;
+    return [
+      { type: 'put', key: prefix + record.id, value: Buffer.from(JSON.stringify(record)) },
+      ...forgotten.map((old) => ({ type: 'delete', key: prefix + old.id }) as const),
+    ];
   }
 
   /** Returns the tokens that have not expired. */
@@ -114,12 +124,13 @@ export class TokenRegistry {
     return this.#all().filter(({ endsMs }) => endsMs > this.#clock.nowMs());
   }
 
-  /** @throws ApiError NotFound */
+  /** Revokes a valid or pending token. @throws ApiError NotFound */
   async revoke(id: string): Promise<void> {
     await this.#store.linearizable();
-    if (!this.#store.get(prefix + id))
+    const withdrawal = this.#history.withdraw(id);
+    if (!this.#store.get(prefix + id) && withdrawal.length === 0)
       throw new ApiError('NotFound', `there is no token ${id}: see "trimast token list"`);
-    await this.#store.transact({ compare: [], success: [{ type: 'delete', key: prefix + id }] });
+    await this.#store.transact({ compare: [], success: [{ type: 'delete', key: prefix + id }, ...withdrawal] });
   }
 
   /**
@@ -152,6 +163,11 @@ export class TokenRegistry {
     const { items } = this.#store.range({ key: prefix, end: prefixEnd(prefix) });
     return items.map(({ value }) => JSON.parse(Buffer.from(value).toString('utf8')) as TokenRecord);
   }
+}
+
+function requireLife(lifeMs: number): void {
+  if (!(lifeMs > 0 && lifeMs <= longestLifeMs))
+    throw new ApiError('BadRequest', "a token's lifetime must be positive and at most a year");
 }
 
 function refused(problem: string, role: JoinRole = 'worker'): ApiError {

@@ -144,6 +144,8 @@ export interface PresharedOrder {
   readonly secretHash: string;
   readonly endsMs: number;
   readonly proof: string;
+  /** Only announces the token, so that it can be revoked before a later order makes it valid. */
+  readonly isPending?: boolean | undefined;
 }
 export interface TokenDescription {
   readonly id: string;

@@ -61,7 +61,7 @@ export async function initFromFile(file: string, { addons }: Pick<InitOptions, '
       new Wait(setup, 'the other masters to report that they are empty', advice, progress),
     );
   }
-  if (state !== 'complete') await init(options, { command, whenInstalled: () => beginAdmission(paths) });
+  if (state !== 'complete') await init(options, { command, whenInstalled: () => beginAdmission(paths, setup.masters) });
   const advice = `The cluster runs. Run this command again to finish, or run "trimast token revoke ${token.id}"`;
   await admitHosts({
     paths,
@@ -83,7 +83,8 @@ function clusterOf(paths: MachinePaths, address: string): AdmittingCluster {
         .filter(({ role }) => role === Member_Role.VOTER)
         .flatMap(({ record }) => (record ? [splitAddress(record.raftAddress).host] : [])),
     tokens: async () => (await listTokens(access)).map(({ id }) => id),
-    register: (token) => registerToken(access, token, authorityHash(new SigningAuthority(config.signing!).certificate)),
+    register: (token, isPending) =>
+      registerToken(access, token, authorityHash(new SigningAuthority(config.signing!).certificate), isPending),
     revoke: (id) => revokeToken(access, id),
   };
 }
