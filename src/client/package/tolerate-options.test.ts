@@ -79,3 +79,9 @@ test.each<[Call, object, string]>([
   const options = Object.assign(Object.create(Object.defineProperty({}, name, { get: () => 'a' })), own);
   expect(accepted(call, options)).toEqual(own);
 });
+
+test('delete refuses options that would lose their dry run or preconditions', () => {
+  expect(() => accepted('delete', { preconditions: Promise.resolve({ uid: 'a' }) })).toThrow('await');
+  expect(() => accepted('delete', new Map([['dryRun', ['All']]]))).toThrow('Object.fromEntries');
+  expect(() => accepted('delete', new URLSearchParams('dryRun=All'))).toThrow('Object.fromEntries');
+});

@@ -15,11 +15,11 @@ const harmlessInReads = /^(name|watch|allowWatchBookmarks)$/;
 type Lookalikes = readonly (readonly [RegExp, string])[];
 const filterLookalikes: Lookalikes = [
   [/namespace|^ns$/i, 'namespace'],
-  [/^field$|field.*select/i, 'fieldSelector'],
+  [/^field$|field.*select|matchField/i, 'fieldSelector'],
   [/label|^(?!.*field).*select|filter|query|where/i, 'labelSelector'],
 ];
 const clusterLookalikes: Lookalikes = [
-  [/kube|^config(File|Path)?$|^cluster|^server(Url|Address)?$/i, 'kubeconfig'],
+  [/kube|^config(File|Path)?$|^cluster|^(api)?server(Url|Address)?$/i, 'kubeconfig'],
   [/context|^ctx$/i, 'context'],
 ];
 /** Names that may be meant to narrow a deletion, or to spare its dependents. */
@@ -34,9 +34,7 @@ const harmlessEverywhere = /^(timeout(Ms|Seconds)?|signal|pretty|fieldManager)$/
 export function tolerateOptions<T>(call: Call, options: T, onIgnored: (message: string) => void): T {
   if (options === undefined || options === null) return undefined as T;
   if (typeof options !== 'object') checkOptions(call, options);
-  // A promise has no options of its own, so the call would select every object, or the default cluster.
-  if (typeof Reflect.get(options as object, 'then') === 'function')
-    throw new ApiError('BadRequest', `${call}: the options are a promise; await it first`);
+  refuseContainer(call, options as object);
   const types = knownOptions(call);
   const kept: [string, unknown][] = [];
   for (const name of namesOf(options as object, types)) {
@@ -50,6 +48,14 @@ export function tolerateOptions<T>(call: Call, options: T, onIgnored: (message: 
   const result = Object.fromEntries(kept);
   checkOptions(call, result);
   return result as T;
+}
+
+/** A promise or a Map has no options as properties, so the call would run without its filter, dry run or cluster. */
+function refuseContainer(what: string, options: object): void {
+  if (typeof Reflect.get(options, 'then') === 'function')
+    throw new ApiError('BadRequest', `${what}: the options are a promise; await it first`);
+  if (options instanceof Map || options instanceof URLSearchParams)
+    throw new ApiError('BadRequest', `${what}: the options must be an object; convert them with Object.fromEntries`);
 }
 
 /**
@@ -85,8 +91,10 @@ function isHarmless(call: Call, name: string): boolean {
 }
 
 function converted(name: string, value: unknown, type: string): unknown {
-  if (name === 'preconditions' && typeof value === 'object' && value !== null)
+  if (name === 'preconditions' && typeof value === 'object' && value !== null) {
+    refuseContainer(name, value);
     return Object.fromEntries(namesOf(value, knownOptions(name)).map((key) => [key, Reflect.get(value, key)]));
+  }
   if (type === 'number' && typeof value === 'string' && /^\d+$/.test(value)) return Number(value);
   if (type === 'string' && (Number.isSafeInteger(value) || typeof value === 'bigint')) return String(value);
   const isConditionList =
