@@ -107,8 +107,7 @@ export class PodWorker {
 
   /** The pod with its allocated resources; undefined before admission and after it has terminated. */
   get admitted(): WantedPod | undefined {
-    const isOver = this.status?.phase === 'Succeeded' || this.status?.phase === 'Failed';
-    return this.#isAdmitted && !isOver ? this.#pod.given : undefined;
+    return this.#isAdmitted && !hasEnded(this.status) ? this.#pod.given : undefined;
   }
 
   get removed(): boolean {
@@ -150,7 +149,8 @@ export class PodWorker {
   update(pod: WantedPod): void {
     this.#pod.wanted = pod;
     const print = fingerprint(pod);
-    if (print === this.#fingerprint) return;
+    const isEndedByOthers = hasEnded(pod.status) && !hasEnded(this.status) && !this.#ending.current;
+    if (print === this.#fingerprint && !isEndedByOthers) return;
     this.#fingerprint = print;
     this.#ending.noteObject();
     this.objectsChanged();
@@ -448,17 +448,20 @@ export class PodWorker {
 
 /**
  * Hashes the parts of a Pod that affect the worker. It omits the agent's own status, which comes back after every
- * write, except for a final phase, which others may set.
+ * write.
  */
 function fingerprint({ metadata, spec, status }: WantedPod): string {
   const { labels, annotations, deletionTimestamp, deletionGracePeriodSeconds } = metadata;
   const gates = (spec.readinessGates ?? []).map(
     ({ conditionType }) => status?.conditions?.find(({ type }) => type === conditionType)?.status,
   );
-  const hasEnded = status?.phase === 'Succeeded' || status?.phase === 'Failed';
   return hash(
     'sha256',
-    JSON.stringify([spec, labels, annotations, deletionTimestamp, deletionGracePeriodSeconds, gates, hasEnded]),
+    JSON.stringify([spec, labels, annotations, deletionTimestamp, deletionGracePeriodSeconds, gates]),
     'base64',
   );
+}
+
+function hasEnded(status: PodStatus | undefined): boolean {
+  return status?.phase === 'Succeeded' || status?.phase === 'Failed';
 }
