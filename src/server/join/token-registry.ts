@@ -82,6 +82,8 @@ export class TokenRegistry {
     const entry = this.#history.get(id);
     if ([known, entry].some((one) => one && (one.secretHash !== hash || one.role !== role)))
       throw new ApiError('Conflict', `another token has the ID ${id}: generate a new token`);
+    if (entry && entry.endsMs !== endsMs)
+      throw new ApiError('Gone', `the token ${id} was registered with another expiry: generate a new token`);
     if (known) return known;
     if (entry && !entry.isPending)
       throw new ApiError('Gone', `the token ${id} was revoked or has expired: generate a new token`);

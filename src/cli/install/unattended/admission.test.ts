@@ -107,3 +107,18 @@ test('a repeated command does not warn about the master token once all masters v
   await admit(masters);
   expect(warnings()).toEqual([]);
 });
+
+test('a worker token that is valid already is not reported as pending', async () => {
+  await admit(masters);
+  beginAdmission(paths, masters);
+  lines = [];
+  await expect(admit(masters, { masters: [...masters, '10.0.0.13'] })).rejects.toThrow('not voting yet');
+  expect(lines[0]).toContain(`Warning: the worker token ${workerToken.id} is valid already`);
+});
+
+test('a token whose expiry was edited is not reported as valid', async () => {
+  await expect(admit([])).rejects.toThrow('not voting yet');
+  const edited = { ...masterToken, endsMs: endsMs + 1_000 };
+  await expect(admit([], { masterToken: edited })).rejects.toThrow('not voting yet');
+  expect(lines.at(-1)).toContain('its expiry was edited');
+});

@@ -24,7 +24,7 @@ export interface AdmittingCluster {
   voters(): Promise<readonly string[]>;
   /** The IDs of the valid tokens. */
   tokens(): Promise<readonly string[]>;
-  /** @throws ApiError Gone if the token was revoked */
+  /** @throws ApiError Gone if the token was revoked, or registered with another expiry */
   register(token: PresharedToken, isPending: boolean): Promise<void>;
   revoke(id: string): Promise<void>;
 }
@@ -57,8 +57,11 @@ export function isAdmitting(paths: MachinePaths): boolean {
 export async function admitHosts(admission: Admission): Promise<void> {
   const { paths, cluster, masters, masterToken, workerToken, wait, progress } = admission;
   const record = extendRecord(admission);
-  if (workerToken && (await register(admission, workerToken, true)) === undefined)
-    progress.done(`the worker token ${workerToken.id} is pending until all masters vote`);
+  if (workerToken && (await register(admission, workerToken, true)) === undefined) {
+    const isValid = (await repeat(wait, () => cluster.tokens())).includes(workerToken.id);
+    if (isValid) progress.line(`  Warning: the worker token ${workerToken.id} is valid already, from an earlier run.`);
+    else progress.done(`the worker token ${workerToken.id} is pending until all masters vote`);
+  }
   const problem = await register(admission, masterToken, false);
   const isNeeded = absent(masters, await repeat(wait, () => cluster.voters())).length > 0;
   if (isNeeded) report(progress, masterToken, problem);
@@ -113,7 +116,7 @@ function register(
       return undefined;
     } catch (error) {
       if (!isReason(error, 'Gone')) throw error;
-      return `the ${role} token ${id} was revoked, and is not registered again. Give the hosts a token from "trimast token create --${role}".`;
+      return `the ${role} token ${id} was revoked or its expiry was edited, and is not registered again. Give the hosts a token from "trimast token create --${role}".`;
     }
   });
 }
