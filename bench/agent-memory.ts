@@ -11,6 +11,7 @@ import { Cluster } from '../e2e/support/cluster.ts';
 import { connect } from '../e2e/support/writer.ts';
 import type { Pod } from '../src/api/generated/types/core-v1.ts';
 import { resources } from '../src/api/types.ts';
+import { processCpuSeconds } from './measure/cpu-time.ts';
 import { machineLoad } from './node/machine-load.ts';
 import { PodWatch } from './node/pod-times.ts';
 import { describeMemory, type ProcessMemory, processMemory } from './node/process-memory.ts';
@@ -24,7 +25,6 @@ const bar = { cpuPercent: 3 };
  */
 const settleMs = Number(process.env.TRIMAST_SETTLE_MS ?? 75_000);
 const cpuMs = 30_000;
-const ticksPerSecond = 100;
 
 const cluster = new Cluster();
 
@@ -37,15 +37,10 @@ function memoryOf(pid: number): Memory {
   return { ...processMemory(pid), threads: Number(/^Threads:\s+(\d+)/m.exec(text)?.[1]) };
 }
 
-function cpuSeconds(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
-}
-
 async function cpuPercent(pid: number): Promise<number> {
-  const [startedMs, before] = [performance.now(), cpuSeconds(pid)];
+  const [startedMs, before] = [performance.now(), processCpuSeconds(pid)];
   await sleep(cpuMs);
-  return Math.round((1e6 * (cpuSeconds(pid) - before)) / (performance.now() - startedMs)) / 10;
+  return Math.round((1e6 * (processCpuSeconds(pid) - before)) / (performance.now() - startedMs)) / 10;
 }
 
 const pod = (name: string): Pod => ({

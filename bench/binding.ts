@@ -25,6 +25,7 @@ import { Maintenance } from '../src/gen/etcd/etcdserverpb/rpc_pb.ts';
 import { clientCredentials, GrpcClient } from '../src/lib/grpc/service.ts';
 import { silentLogger } from '../src/lib/logger.ts';
 import { PkiDirectory } from '../src/pki/pki-directory.ts';
+import { processCpuSeconds } from './measure/cpu-time.ts';
 import { machineLoad } from './node/machine-load.ts';
 import { prepareState } from './node/prepared-state.ts';
 import { save } from './node/results.ts';
@@ -41,7 +42,6 @@ if (!loads[loadName]) throw new Error(`unknown load "${loadName}": use one of ${
 const { barPerSecond, ...more } = loads[loadName];
 /** These controllers are disabled, because the nodes have no agents and would be treated as lost. */
 const disabled = ['node-lifecycle', 'node-ipam', 'pod-gc'];
-const ticksPerSecond = 100;
 const sampleMs = 50;
 
 const cluster = new Cluster();
@@ -65,8 +65,7 @@ function now(master: Member): Moment {
   const atMs = Date.now();
   try {
     const { pid } = JSON.parse(readFileSync(join(cluster.dir, `run/${master.name}.pid`), 'utf8')) as { pid: number };
-    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
-    return { atMs, processorSeconds: (Number(fields[11]) + Number(fields[12])) / ticksPerSecond };
+    return { atMs, processorSeconds: processCpuSeconds(pid) };
   } catch {
     return { atMs, processorSeconds: Number.NaN };
   }

@@ -18,6 +18,7 @@ import { createNftCommand, Nftables } from '../src/network/nftables/index.ts';
 import { ServiceProxy } from '../src/network/services/index.ts';
 import { NetworkView, type ToldObject } from '../src/network/view.ts';
 import { type Measure, measures, type Order, port } from './cluster-ip/end.ts';
+import { median } from './measure/statistics.ts';
 import { endpoint, endpointsOf, service, slice } from './services/objects.ts';
 import { writeResults } from './write-results.ts';
 
@@ -68,10 +69,6 @@ function toldService(number: number): ToldObject[] {
     { resource: 'services', key: `bench/${metadata!.name}`, object: ownService },
     { resource: 'endpointslices', key: `bench/${its.metadata!.name}`, object: ownSlice },
   ];
-}
-
-function median(values: readonly number[]): number {
-  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)]!;
 }
 
 ip('link', 'set', 'lo', 'up');

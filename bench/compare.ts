@@ -1,13 +1,15 @@
 /**
- * Produces the published comparison of Trimast with etcd and Kubernetes:
+ * Produces the published comparison of Trimast with k3s, etcd and Kubernetes:
  *
  *   ./trimast bench compare [SECTION...] [--rounds N] [--limit-minutes N] [--without-peers]
  *
- * A section is `store`, `api`, or a cluster size as NODESxPODS. `--limit-minutes` (default 60) limits the wait for a
- * cluster's pods. With TRIMAST_KEEP=1 the results replace those in the repository. README.md describes the method.
+ * A section is `k3s`, `store`, `api`, or a cluster size as NODESxPODS. `k3s` needs root and TRIMAST_K3S_BIN, and runs by
+ * default if that is set. `--limit-minutes` (default 60) limits the wait for a cluster's pods. With TRIMAST_KEEP=1 the
+ * results replace those in the repository. README.md describes the method.
  */
 import { parseArgs } from 'node:util';
 import { compare } from './compare/run.ts';
+import { k3sBinary } from './compare/systems/k3s.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -21,7 +23,8 @@ function count(option: 'rounds' | 'limit-minutes'): number | undefined {
 }
 
 await compare({
-  sections: positionals.length > 0 ? positionals : ['store', 'api', '100x3000', '1000x30000'],
+  sections:
+    positionals.length > 0 ? positionals : [...(k3sBinary() ? ['k3s'] : []), 'store', 'api', '100x3000', '1000x30000'],
   rounds: count('rounds'),
   limitMinutes: count('limit-minutes'),
   withoutPeers: values['without-peers'],

@@ -13,6 +13,7 @@ import { cpus, release } from 'node:os';
 import { join } from 'node:path';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { podName, type Questions } from './dashboard/recorded-master.ts';
+import { median } from './measure/statistics.ts';
 import { writeResults } from './write-results.ts';
 
 const pods = Number(process.argv[2] ?? 100_000);
@@ -35,7 +36,6 @@ interface Figure {
 }
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
-const median = (values: readonly number[]) => values.toSorted((a, b) => a - b)[values.length >> 1]!;
 
 function startMaster() {
   const child = fork(join(import.meta.dirname, 'dashboard/recorded-master.ts'), [String(pods)], {

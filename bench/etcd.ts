@@ -16,6 +16,7 @@ import { startEtcd } from '../e2e/compat/etcd/start-etcd.ts';
 import { Cluster } from '../e2e/support/cluster.ts';
 import { masterCertificate } from '../src/pki/identities.ts';
 import { PkiDirectory } from '../src/pki/pki-directory.ts';
+import { median } from './measure/statistics.ts';
 import { describeMemory, processMemory } from './node/process-memory.ts';
 import { writeResults } from './write-results.ts';
 
@@ -127,10 +128,6 @@ async function streamed(side: Side): Promise<Figure> {
 
 function signal(pids: readonly number[], name: NodeJS.Signals): void {
   for (const pid of pids) process.kill(pid, name);
-}
-
-function median(values: readonly number[]): number {
-  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
 }
 
 const cluster = new Cluster();

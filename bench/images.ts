@@ -12,6 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster } from '../e2e/support/cluster.ts';
 import { Origin } from './images/origin.ts';
+import { processCpuSeconds } from './measure/cpu-time.ts';
 import { machineLoad } from './node/machine-load.ts';
 import { save } from './node/results.ts';
 
@@ -41,11 +42,9 @@ function limitLinks(): void {
 /** Returns the total CPU seconds that the members of this kind have used. */
 async function processorSeconds(kind: string): Promise<number> {
   const { members } = await cluster.status();
-  const ticks = members
+  return members
     .filter((member) => member.kind === kind && member.pid !== undefined)
-    .map(({ pid }) => readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' '))
-    .reduce((sum, fields) => sum + Number(fields[11]) + Number(fields[12]), 0);
-  return ticks / 100;
+    .reduce((sum, { pid }) => sum + processCpuSeconds(pid!), 0);
 }
 
 /**

@@ -19,6 +19,7 @@ import { startCollector } from './logs/collector.ts';
 import { LogWriter } from './logs/log-writer.ts';
 import { OtlpCounter } from './logs/otlp-counter.ts';
 import { memoryMiB, processorMs } from './logs/process-use.ts';
+import { median } from './measure/statistics.ts';
 import { describeMemory, largest, type ProcessMemory, processMemory } from './node/process-memory.ts';
 
 const [lines = 600_000, rate = 50_000, rounds = 3] = process.argv.slice(2).map(Number);
@@ -98,7 +99,6 @@ function checkContent({ first }: OtlpCounter): void {
     );
 }
 
-const median = (values: readonly number[]) => values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)]!;
 const all = new Map<string, Figures[]>();
 for (let round = 0; round < rounds; round++)
   for (const [name, start] of Object.entries(sides)) {

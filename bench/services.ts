@@ -17,6 +17,7 @@ import { silentLogger } from '../src/lib/logger.ts';
 import { createNftCommand, Nftables } from '../src/network/nftables/index.ts';
 import { ServiceProxy } from '../src/network/services/index.ts';
 import { NetworkView, type ToldObject } from '../src/network/view.ts';
+import { quantile } from './measure/statistics.ts';
 import { besideKubeProxy, type SideFigures } from './services/beside-kube-proxy.ts';
 import { endpointsOf, namespace, service, serviceName, slice, sliceName } from './services/objects.ts';
 import { writeResults } from './write-results.ts';
@@ -44,7 +45,7 @@ async function compare(bin: string): Promise<void> {
   const figures = await besideKubeProxy({ services, endpoints, changes: besideChanges, bin });
   const text = ({ firstSyncMs, changeMs, cpuMsPerChange }: SideFigures) =>
     `first state ${(firstSyncMs / 1_000).toFixed(1)} s after its start; one endpoint, from the write to the API until connections reach it: ` +
-    `p50 ${quantile(changeMs, 0.5)}, p99 ${quantile(changeMs, 0.99)}; processor time ${cpuMsPerChange.toFixed(0)} ms`;
+    `p50 ${quantileText(changeMs, 0.5)}, p99 ${quantileText(changeMs, 0.99)}; processor time ${cpuMsPerChange.toFixed(0)} ms`;
   console.log(`agent:      ${text(figures.trimast)}\nkube-proxy: ${text(figures.kubeProxy)}`);
   const machine = { cpus: cpus().length, model: cpus()[0]?.model, kernel: release(), node: process.version };
   const rounded = ({ firstSyncMs, changeMs, cpuMsPerChange }: SideFigures) => ({
@@ -101,8 +102,8 @@ async function timed(work: () => void): Promise<number> {
   return performance.now() - beganMs;
 }
 
-function quantile(sorted: readonly number[], share: number): string {
-  return `${sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))]!.toFixed(1)} ms`;
+function quantileText(values: readonly number[], share: number): string {
+  return `${quantile(values, share).toFixed(1)} ms`;
 }
 
 const all = Array.from({ length: services }, (_, i) => i);
@@ -124,7 +125,7 @@ for (let i = 0; i < changesMeasured; i++) {
 }
 times.sort((a, b) => a - b);
 console.log(
-  `one endpoint's change to the kernel: p50 ${quantile(times, 0.5)}, p99 ${quantile(times, 0.99)}, worst ${quantile(times, 1)}`,
+  `one endpoint's change to the kernel: p50 ${quantileText(times, 0.5)}, p99 ${quantileText(times, 0.99)}, worst ${quantileText(times, 1)}`,
 );
 
 const empty: number[] = [];
@@ -134,7 +135,7 @@ for (let i = 0; i < 20; i++) {
   empty.push(performance.now() - beganMs);
 }
 empty.sort((a, b) => a - b);
-console.log(`an empty table for comparison: p50 ${quantile(empty, 0.5)}`);
+console.log(`an empty table for comparison: p50 ${quantileText(empty, 0.5)}`);
 proxy.stop();
 nftables.stop();
 rmSync(folder, { recursive: true });

@@ -6,9 +6,9 @@
  * agents' logs, the new leader's CPU time, and the bytes that the masters send per agent.
  */
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster, type Member, waitFor } from '../e2e/support/cluster.ts';
+import { processCpuSeconds } from './measure/cpu-time.ts';
 import { machineLoad } from './node/machine-load.ts';
 import { save } from './node/results.ts';
 import { sessionEvents } from './node/sessions.ts';
@@ -19,7 +19,6 @@ const barMs = 2_000;
 const watchMs = 5_000;
 /** Long enough for the sessions to spread over all masters again. */
 const settleMs = 20_000;
-const ticksPerSecond = 100;
 
 const cluster = new Cluster();
 const results: {
@@ -30,11 +29,6 @@ const results: {
   idleCpuSeconds: number;
   bytesPerAgent: number;
 }[] = [];
-
-function cpuSeconds(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
-}
 
 /**
  * Returns the bytes that the masters have sent on their open agent connections. `ss` runs in each master's network
@@ -64,15 +58,15 @@ try {
     const masters = await mastersOf();
     const leader = masters.find((master) => master.leader)!;
     const others = masters.filter((master) => master !== leader);
-    const before = others.map(({ pid }) => cpuSeconds(pid!));
+    const before = others.map(({ pid }) => processCpuSeconds(pid!));
     await sleep(watchMs);
-    const idle = others.map(({ pid }, i) => cpuSeconds(pid!) - before[i]!);
-    const started = others.map(({ pid }) => cpuSeconds(pid!));
+    const idle = others.map(({ pid }, i) => processCpuSeconds(pid!) - before[i]!);
+    const started = others.map(({ pid }) => processCpuSeconds(pid!));
     const bytes = bytesSent(others);
     const killedAtMs = Date.now();
     process.kill(leader.pid!, 'SIGKILL');
     await sleep(watchMs);
-    const spent = others.map(({ pid }, i) => cpuSeconds(pid!) - started[i]!);
+    const spent = others.map(({ pid }, i) => processCpuSeconds(pid!) - started[i]!);
     const sent = bytesSent(others) - bytes;
     const next = await cluster.leader();
     const position = others.findIndex(({ name }) => name === next.name);

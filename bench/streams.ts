@@ -12,12 +12,13 @@
  */
 import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { createReadStream, createWriteStream, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createReadStream, createWriteStream, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { get as httpGet, type IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { Cluster, waitFor } from '../e2e/support/cluster.ts';
+import { processCpuSeconds } from './measure/cpu-time.ts';
 import { describeMemory, largest, type ProcessMemory, processMemory } from './node/process-memory.ts';
 
 const mib = Number(process.argv[2] ?? 1_024);
@@ -102,7 +103,7 @@ class Watch {
 
   constructor(processes: readonly Process[]) {
     this.#processes = processes;
-    for (const one of processes) this.#before.set(one.name, cpuSeconds(one.pid));
+    for (const one of processes) this.#before.set(one.name, processCpuSeconds(one.pid));
     this.#timer = setInterval(() => this.#sample(), sampleMs);
   }
 
@@ -111,7 +112,7 @@ class Watch {
     this.#sample();
     return this.#processes
       .map(({ name, pid }) => {
-        const seconds = (cpuSeconds(pid) - this.#before.get(name)!).toFixed(1);
+        const seconds = (processCpuSeconds(pid) - this.#before.get(name)!).toFixed(1);
         return `${name} ${describeMemory(this.#most.get(name)!)}, ${seconds} s`;
       })
       .join(', ');
@@ -123,11 +124,6 @@ class Watch {
       this.#most.set(name, largest([this.#most.get(name) ?? now, now]));
     }
   }
-}
-
-function cpuSeconds(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / 100;
 }
 
 let processes: Process[] = [];

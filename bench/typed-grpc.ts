@@ -13,6 +13,7 @@ import { once } from 'node:events';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
 import { text } from 'node:stream/consumers';
 import { startHttpHarness } from '../src/apiserver/testing/http-harness.ts';
+import { median } from './measure/statistics.ts';
 import { bodyOf, type Form, field, frame, headOf, piecesOf } from './typed-grpc/wire.ts';
 
 const creates = 3_000;
@@ -212,8 +213,6 @@ function watch(
     piecesOf(form, () => onEvents(1)),
   );
 }
-
-const median = (values: readonly number[]) => [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)]!;
 
 if (process.argv[2] === 'serve') await serve();
 else await measure(Number(process.argv[2] ?? 5), process.argv[3] ?? '');

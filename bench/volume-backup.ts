@@ -11,6 +11,7 @@ import { parseArgs } from 'node:util';
 import { Cluster, waitFor } from '../e2e/support/cluster.ts';
 import { VolumeApp } from '../e2e/support/volume-app.ts';
 import type { VolumeBackup, VolumeBackupPolicy } from '../src/api/volume-backups/types.ts';
+import { median } from './measure/statistics.ts';
 
 const { values } = parseArgs({
   options: { mib: { type: 'string', default: '1024' }, rounds: { type: 'string', default: '3' } },
@@ -44,8 +45,6 @@ async function alone(): Promise<number> {
   execFileSync('nsenter', [...inNode, 'restic', 'backup', '--quiet', files], { env });
   return (performance.now() - startedMs) / 1000;
 }
-
-const median = (all: number[]) => all.toSorted((a, b) => a - b)[Math.floor(all.length / 2)]!;
 
 try {
   await cluster.up('--masters', '1', '--workers', '1');

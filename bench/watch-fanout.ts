@@ -10,6 +10,7 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { Cluster, type Member } from '../e2e/support/cluster.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { PutRequestSchema, WatchRequestSchema } from '../src/gen/etcd/etcdserverpb/rpc_pb.ts';
+import { processCpuMs } from './measure/cpu-time.ts';
 
 const watchers = Number(process.argv[2] ?? 1000);
 const writes = Number(process.argv[3] ?? 100);
@@ -36,10 +37,7 @@ interface Interface {
 
 const address = ({ address }: Member, port: number | undefined) => `https://${address}:${port}`;
 /** Returns a process's CPU time so far, in ticks of 10 ms. */
-const ticksOf = (pid: number) => {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
-  return Number(fields[11]) + Number(fields[12]);
-};
+const ticksOf = (pid: number) => processCpuMs(pid) / 10;
 const marker = (number: number) => `write-${String(number).padStart(6, '0')}-`;
 const valueOfWrite = (number: number) => marker(number).padEnd(valueBytes, 'x');
 

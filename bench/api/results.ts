@@ -1,5 +1,6 @@
 /** Prints each result, checks it against its targets, and merges it into the JSON file of earlier results. */
 import { existsSync, readFileSync } from 'node:fs';
+import { median } from '../measure/statistics.ts';
 import { writeResults } from '../write-results.ts';
 
 const file = new URL('../results/api.json', import.meta.url);
@@ -18,9 +19,7 @@ export interface Result {
   readonly cpuSeconds: { trimast?: number[]; kubernetes?: number[] };
 }
 
-export function median(values: readonly number[]): number {
-  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
-}
+export { median };
 
 /** Prints the result. Returns whether it meets all its targets. */
 export function report({ name, unit, bar, better, limit, trimast, kubernetes, cpuSeconds }: Result): boolean {

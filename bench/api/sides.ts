@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Cluster, type Member } from '../../e2e/support/cluster.ts';
+import { processCpuSeconds } from '../measure/cpu-time.ts';
 import { type ProcessMemory, processMemory } from '../node/process-memory.ts';
 import { median } from './results.ts';
 
 const execute = promisify(execFile);
 const maxOutputBytes = 16 << 20;
-const ticksPerSecond = 100;
 /** The namespaces in which the clients create pods. */
 export const namespaces = { few: 'bench', many: 'many' };
 
@@ -54,11 +54,7 @@ export class Side {
   }
 
   cpuSeconds(): number {
-    const ticks = this.#processes.map(({ pid }) => {
-      const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
-      return Number(fields[11]) + Number(fields[12]);
-    });
-    return ticks.reduce((sum, one) => sum + one, 0) / ticksPerSecond;
+    return this.#processes.reduce((sum, { pid }) => sum + processCpuSeconds(pid), 0);
   }
 
   /** Returns the resident memory of one replica. For Trimast, it is that of the largest master. */

@@ -1,4 +1,5 @@
 /** The types and small helpers for a comparison's measurements and stored results. */
+import { median } from '../measure/statistics.ts';
 
 export interface Measure {
   readonly name: string;
@@ -27,10 +28,7 @@ export const ownName = 'Trimast';
 export const more = (name: string, unit: string): Measure => ({ name, unit, better: 'more' });
 export const less = (name: string, unit: string): Measure => ({ name, unit, better: 'less' });
 
-export function median(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b);
-  return (sorted[(sorted.length - 1) >> 1]! + sorted[sorted.length >> 1]!) / 2;
-}
+export { median };
 
 export function formatNumber(value: number): string {
   const digits = Math.abs(value) >= 100 ? { maximumFractionDigits: 0 } : { maximumSignificantDigits: 3 };

@@ -22,7 +22,7 @@ export function writeReport(sections: Sections, directory: string): string {
     return `## ${section.title}\n\n${section.date}, ${section.machine}.\n\n${tableOf(section)}\n${plot}`;
   });
   const { kubernetes, etcd, kwok } = peerVersions;
-  const head = `# Trimast beside etcd and Kubernetes
+  const head = `# Trimast beside k3s, etcd and Kubernetes
 
 Written by \`trimast bench compare\`, with Kubernetes ${kubernetes}, etcd ${etcd} and kwok ${kwok}. A cell is a median with its range, or a single run. \`bench/README.md\` gives the method.
 `;
@@ -35,8 +35,8 @@ Written by \`trimast bench compare\`, with Kubernetes ${kubernetes}, etcd ${etcd
 export function publish(measured: Sections): string {
   const data = join(results, 'compare.json');
   const all = { ...(existsSync(data) ? (JSON.parse(readFileSync(data, 'utf8')) as Sections) : {}), ...measured };
-  const podsOf = (name: string) => Number(name.split('x')[1] ?? 0);
-  const sections = Object.fromEntries(Object.entries(all).sort(([a], [b]) => podsOf(a) - podsOf(b)));
+  const rank = (name: string) => (name === 'k3s' ? -1 : Number(name.split('x')[1] ?? 0));
+  const sections = Object.fromEntries(Object.entries(all).sort(([a], [b]) => rank(a) - rank(b)));
   writeResults('compare.json', sections);
   const table = /^\| Nodes \| Pods \|.*(\n\|.*)*/m;
   writeFileSync(manual, readFileSync(manual, 'utf8').replace(table, sizingTable(sections)));

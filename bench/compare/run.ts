@@ -6,15 +6,17 @@ import { type Figure, formatNumber, type Note, ownName, type Section } from './f
 import { installPeers, type Peers } from './install-peers.ts';
 import { loadApi } from './loads/api.ts';
 import { loadCluster } from './loads/cluster.ts';
+import { loadServers } from './loads/servers.ts';
 import { loadStore } from './loads/store.ts';
 import { publish, writeReport } from './publish.ts';
 import { tableOf } from './report.ts';
 import { startEtcdStore } from './systems/etcd.ts';
+import { k3sBinary, k3sVersion, startK3s } from './systems/k3s.ts';
 import { startKubernetes } from './systems/kubernetes.ts';
-import { startTrimast, startTrimastStore } from './systems/trimast.ts';
+import { startTrimast, startTrimastServers, startTrimastStore } from './systems/trimast.ts';
 
 export interface CompareOptions {
-  /** `store`, `api`, or a cluster as `NODESxPODS`. */
+  /** `k3s`, `store`, `api`, or a cluster as `NODESxPODS`. */
   readonly sections: readonly string[];
   /** The number of rounds. The default is 3, or 1 for a cluster section. */
   readonly rounds?: number | undefined;
@@ -60,7 +62,19 @@ function turn<S extends { stop(): Promise<void> }>(
   };
 }
 
-function planOf(name: string, limitMinutes: number): Plan {
+function k3sPlan(withoutPeers: boolean): Plan {
+  const own = { [ownName]: turn(startTrimastServers, loadServers) };
+  if (withoutPeers) return { title: 'Three servers', rounds: 3, turns: own };
+  const binary = k3sBinary();
+  if (!binary || process.getuid?.() !== 0)
+    throw new Error('the section k3s needs root, and the path of a k3s binary in TRIMAST_K3S_BIN');
+  const onK3s = (isTuned: boolean) => turn(() => startK3s(binary, isTuned), loadServers);
+  const turns = { ...own, k3s: onK3s(false), 'k3s, tuned': onK3s(true) };
+  return { title: `Three servers, beside k3s ${k3sVersion(binary)}`, rounds: 3, turns };
+}
+
+function planOf(name: string, limitMinutes: number, withoutPeers: boolean): Plan {
+  if (name === 'k3s') return k3sPlan(withoutPeers);
   if (name === 'store') {
     const onStore = (start: typeof startTrimastStore) =>
       turn(start, (store, note) => loadStore(store, installed().benchmark, note));
@@ -79,7 +93,8 @@ function planOf(name: string, limitMinutes: number): Plan {
     return { title: 'Kubernetes API', rounds: 3, turns };
   }
   const [nodes, pods] = /^(\d+)x(\d+)$/.exec(name)?.slice(1).map(Number) ?? [];
-  if (!nodes || !pods) throw new Error(`no section is named "${name}": use store, api or NODESxPODS, such as 100x3000`);
+  if (!nodes || !pods)
+    throw new Error(`no section is named "${name}": use k3s, store, api or NODESxPODS, such as 100x3000`);
   const onCluster = (start: () => ReturnType<typeof startTrimast>) =>
     turn(start, (cluster, note) => loadCluster(cluster, pods, limitMinutes * 60_000, note));
   const turns = {
@@ -108,9 +123,11 @@ async function measure({ title, rounds, turns }: Plan, options: CompareOptions):
 }
 
 export async function compare(options: CompareOptions): Promise<void> {
-  const plans = options.sections.map((name) => [name, planOf(name, options.limitMinutes ?? 60)] as const);
+  const plans = options.sections.map(
+    (name) => [name, planOf(name, options.limitMinutes ?? 60, options.withoutPeers ?? false)] as const,
+  );
   // Install the peers first, so that no build runs during a measurement.
-  if (!options.withoutPeers || options.sections.includes('store')) installed();
+  if (options.sections.some((name) => name === 'store' || (name !== 'k3s' && !options.withoutPeers))) installed();
   const directory = process.env.TRIMAST_KEEP === '1' ? undefined : mkdtempSync(join(tmpdir(), 'trimast-compare-'));
   const sections: Record<string, Section> = {};
   for (const [name, plan] of plans) {

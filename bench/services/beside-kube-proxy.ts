@@ -14,6 +14,7 @@ import { stockKubeconfig } from '../../e2e/support/stock-components.ts';
 import { connect } from '../../e2e/support/writer.ts';
 import type { Service } from '../../src/api/generated/types/core-v1.ts';
 import { resources, type TypedObject } from '../../src/api/types.ts';
+import { statFields } from '../measure/cpu-time.ts';
 import { endpoint, endpointsOf, namespace, service, slice, sliceName } from './objects.ts';
 import type { Question } from './prober.ts';
 
@@ -128,7 +129,7 @@ async function measure(
   syncedSeconds: Promise<number>,
   { cluster, addresses, services, changes }: All,
 ): Promise<SideFigures> {
-  const firstSyncMs = ((await syncedSeconds) - Number(statOf(pid)[19]) / ticksPerSecond) * 1_000;
+  const firstSyncMs = ((await syncedSeconds) - Number(statFields(pid)[19]) / ticksPerSecond) * 1_000;
   const client = connect(cluster.kubeconfig);
   const changeMs: number[] = [];
   await pause(3_000);
@@ -189,14 +190,10 @@ class Node {
 /** Returns the process's CPU time, including its exited children. */
 function cpuSeconds(pid: number): number {
   return (
-    statOf(pid)
+    statFields(pid)
       .slice(11, 15)
       .reduce((sum, ticks) => sum + Number(ticks), 0) / ticksPerSecond
   );
-}
-
-function statOf(pid: number): string[] {
-  return readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
 }
 
 function pause(ms: number): Promise<void> {

@@ -1,9 +1,9 @@
 /** Starts Trimast with `trimast up`: three masters with their default settings. */
 import { Cluster, type Member } from '../../../e2e/support/cluster.ts';
 import { liveHeapBytes, upWithLiveHeap } from '../../../e2e/support/live-heap.ts';
-import { loadKubeconfig } from '../../../src/client/kubeconfig.ts';
+import { type ClusterAccess, loadKubeconfig } from '../../../src/client/kubeconfig.ts';
 import type { TlsFiles } from '../../../src/lib/grpc/service.ts';
-import type { RunningCluster, RunningStore } from './types.ts';
+import type { RunningCluster, RunningServers, RunningStore } from './types.ts';
 
 async function start(nodes: number) {
   const cluster = new Cluster();
@@ -15,6 +15,23 @@ async function start(nodes: number) {
     await cluster.destroy();
     throw error;
   }
+}
+
+function accessTo(cluster: Cluster, { address, ports }: Member): ClusterAccess {
+  return { ...loadKubeconfig(cluster.kubeconfig), server: `https://${address}:${ports.api}` };
+}
+
+export async function startTrimastServers(): Promise<RunningServers> {
+  const { cluster, masters } = await start(0);
+  const servers = masters.map((master) => ({ pid: master.pid!, access: accessTo(cluster, master) }));
+  return {
+    servers,
+    async controllersHost() {
+      const leader = await cluster.leader();
+      return servers.find(({ pid }) => pid === leader.pid)!;
+    },
+    stop: () => cluster.destroy(),
+  };
 }
 
 export async function startTrimastStore(): Promise<RunningStore> {
@@ -29,12 +46,8 @@ export async function startTrimastStore(): Promise<RunningStore> {
 export async function startTrimast(nodes: number): Promise<RunningCluster> {
   const { cluster, status, masters } = await start(nodes);
   const pids = masters.map(({ pid }) => pid!);
-  const accessTo = ({ address, ports }: Member) => ({
-    ...loadKubeconfig(cluster.kubeconfig),
-    server: `https://${address}:${ports.api}`,
-  });
   return {
-    access: accessTo(masters.find(({ leader }) => !leader)!),
+    access: accessTo(cluster, masters.find(({ leader }) => !leader)!),
     controlPlane: pids,
     masters: pids.map((pid) => [pid]),
     simulator: status.members.find(({ kind }) => kind === 'agent')?.pid,
@@ -46,7 +59,7 @@ export async function startTrimast(nodes: number): Promise<RunningCluster> {
     async killLeader() {
       const { pid } = await cluster.leader();
       process.kill(pid!, 'SIGKILL');
-      return accessTo(masters.find((master) => master.pid !== pid)!);
+      return accessTo(cluster, masters.find((master) => master.pid !== pid)!);
     },
     stop: () => cluster.destroy(),
   };

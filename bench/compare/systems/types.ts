@@ -27,3 +27,17 @@ export interface RunningCluster {
   killLeader?(): Promise<ClusterAccess>;
   stop(): Promise<void>;
 }
+
+/** One process that holds a member of the store, an API server and, if elected, the controllers. */
+export interface Server {
+  readonly access: ClusterAccess;
+  readonly pid: number;
+}
+
+/** Three servers without nodes. */
+export interface RunningServers {
+  readonly servers: readonly Server[];
+  /** Returns the server whose controllers are active. */
+  controllersHost(): Promise<Server>;
+  stop(): Promise<void>;
+}
