@@ -50,7 +50,7 @@ async function compare(bin: string): Promise<void> {
   const machine = { cpus: cpus().length, model: cpus()[0]?.model, kernel: release(), node: process.version };
   const rounded = ({ firstSyncMs, changeMs, cpuMsPerChange }: SideFigures) => ({
     firstSyncMs: Math.round(firstSyncMs),
-    changeMs: { p50: Math.round(changeMs[changeMs.length >> 1]!), max: Math.round(changeMs.at(-1)!) },
+    changeMs: { p50: Math.round(quantile(changeMs, 0.5)), max: Math.round(changeMs.at(-1)!) },
     cpuMsPerChange: Math.round(cpuMsPerChange),
   });
   const [trimast, kubeProxy] = [rounded(figures.trimast), rounded(figures.kubeProxy)];

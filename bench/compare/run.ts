@@ -37,6 +37,8 @@ interface Plan {
  */
 const maxPodsWithLimits = 3_000;
 
+const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
 let peers: Peers | undefined;
 const installed = () => {
   peers ??= installPeers();
@@ -54,11 +56,11 @@ function turn<S extends { stop(): Promise<void> }>(
       stopped ??= started.then((system) => system.stop());
       return stopped;
     };
-    // SIGINT also stops a system that is still starting. Leftover processes would disturb the next measurement.
+    // A signal also stops a system that is still starting. Leftover processes would disturb the next measurement.
     const interrupt = () => void stop().finally(() => process.exit(130));
-    process.once('SIGINT', interrupt);
+    for (const signal of stopSignals) process.on(signal, interrupt);
     await load(await started, note).finally(stop);
-    process.off('SIGINT', interrupt);
+    for (const signal of stopSignals) process.off(signal, interrupt);
   };
 }
 

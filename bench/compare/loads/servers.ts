@@ -15,9 +15,9 @@ const settleMs = 30_000;
 const idleMs = 20_000;
 const warmUpCreates = 300;
 const measuredCreates = 400;
-const probeIntervalMs = 20;
-/** A request to a cluster that is losing a server may hang, so probes overlap, up to this number. */
-const maxProbes = 50;
+const minProbeIntervalMs = 20;
+/** Hanging probes must end before they occupy all 64 connections of the client. */
+const probeTimeoutMs = 1_000;
 const outageLimitMs = 60_000;
 
 export async function loadServers(system: RunningServers, note: Note): Promise<void> {
@@ -63,10 +63,13 @@ async function createsPerSecond(servers: readonly Server[]): Promise<number> {
 /** SIGSTOP stands for a power failure: unlike a kill, it closes no socket, so only timeouts reveal it. */
 async function measureLoss(system: RunningServers, note: Note): Promise<void> {
   const victim = await waitFor('active controllers', () => system.controllersHost());
-  const client = new HttpClient(system.servers.find((server) => server !== victim)!.access);
+  const client = new HttpClient(system.servers.find((server) => server !== victim)!.access, {
+    timeoutMs: probeTimeoutMs,
+  });
   const deployment = plainDeployment('probe', 1);
   try {
     await client.list(resources.pods, { namespace });
+    const isStoreLeader = system.leadsStore(victim);
     process.kill(victim.pid, 'SIGSTOP');
     const startMs = performance.now();
     const seconds = () => (performance.now() - startMs) / 1_000;
@@ -76,26 +79,30 @@ async function measureLoss(system: RunningServers, note: Note): Promise<void> {
         (error: { reason?: string }) => error.reason === 'AlreadyExists',
       ),
     );
-    note(less('First write after the server with the controllers freezes', 's'), seconds());
+    if (isStoreLeader) note(less('First write after the leader freezes', 's'), seconds());
+    else console.log('  no write outage is recorded: the server with the controllers did not lead the store');
     await untilTrue(async () => (await client.list(resources.pods, { namespace })).items.length > 0);
-    note(less('First pod of a Deployment after that freeze', 's'), seconds());
+    note(less('First pod created after the server with the controllers freezes', 's'), seconds());
   } finally {
     client.close();
     process.kill(victim.pid, 'SIGKILL');
   }
 }
 
-function untilTrue(probe: () => Promise<boolean>): Promise<void> {
-  const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const deadlineMs = performance.now() + outageLimitMs;
-  let pending = 0;
-  const timer = setInterval(async () => {
-    if (performance.now() > deadlineMs) reject(new Error(`the cluster did not recover within ${outageLimitMs} ms`));
-    if (pending >= maxProbes) return;
-    pending++;
+/**
+ * Probes do not wait for each other, because a request that was forwarded to the frozen server hangs for seconds after
+ * the cluster has recovered. They are spaced by 3 % of the elapsed time, so that they add little load.
+ */
+async function untilTrue(probe: () => Promise<boolean>): Promise<void> {
+  const startMs = performance.now();
+  const passed = Promise.withResolvers<true>();
+  for (let waitedMs = 0; waitedMs < outageLimitMs; waitedMs = performance.now() - startMs) {
     // Failed requests are expected during the outage.
-    if (await probe().catch(() => false)) resolve();
-    pending--;
-  }, probeIntervalMs);
-  return promise.finally(() => clearInterval(timer));
+    probe().then(
+      (isTrue) => isTrue && passed.resolve(true),
+      () => undefined,
+    );
+    if (await Promise.race([passed.promise, sleep(Math.max(minProbeIntervalMs, 0.03 * waitedMs))])) return;
+  }
+  throw new Error(`the cluster did not recover within ${outageLimitMs} ms`);
 }

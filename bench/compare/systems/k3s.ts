@@ -26,8 +26,10 @@ const tunedFlags = [
     shortLeases.map((setting) => `--${component}-arg=leader-elect-${setting}`),
   ),
 ];
+/** The host's /etc/rancher is hidden, because its configuration could name a real datastore or kubeconfig. */
 const isolate = `hostname "$1" && mount -t tmpfs none /run &&
-  mount -t overlay -o "lowerdir=/etc,upperdir=$2/etc,workdir=$2/overlay" none /etc && shift 2 && exec "$@"`;
+  mount -t overlay -o "lowerdir=/etc,upperdir=$2/etc,workdir=$2/overlay" none /etc &&
+  mkdir -p /etc/rancher && mount -t tmpfs none /etc/rancher && shift 2 && exec "$@"`;
 
 export const k3sBinary = (): string | undefined => process.env.TRIMAST_K3S_BIN || undefined;
 
@@ -60,8 +62,11 @@ export async function startK3s(binary: string, isTuned: boolean): Promise<Runnin
       const child = spawn('ip', [...inNamespaces, binary, 'server', ...flags], { stdio: ['ignore', log, log], env });
       closeSync(log);
       children.push(child);
-      const ready = () => readyAccess(address, join(home, 'data/server/tls'));
-      servers.push({ pid: child.pid!, access: await waitFor(`k3s; see ${home}/log`, ready, startLimitMs) });
+      const outcome = async () =>
+        (child.exitCode ?? child.signalCode) === null ? readyAccess(address, join(home, 'data/server/tls')) : null;
+      const access = await waitFor(`k3s; see ${home}/log`, outcome, startLimitMs);
+      if (!access) throw new Error(`k3s exited during its start; see ${home}/log`);
+      servers.push({ pid: child.pid!, access });
     }
   } catch (error) {
     await stop();
@@ -70,6 +75,10 @@ export async function startK3s(binary: string, isTuned: boolean): Promise<Runnin
   return {
     servers,
     controllersHost: async () => servers[await controllersIndex(servers[0]!.access)]!,
+    leadsStore(server) {
+      const terms = servers.map((_, index) => lastTermAsLeader(join(directory, String(index), 'log')));
+      return terms[servers.indexOf(server)] === Math.max(1, ...terms);
+    },
     stop: () => stop().then(() => rmSync(directory, { recursive: true, force: true })),
   };
 }
@@ -92,24 +101,31 @@ async function controllersIndex(access: ClusterAccess): Promise<number> {
   return Number(spec!.holderIdentity![1]);
 }
 
+function lastTermAsLeader(logFile: string): number {
+  return Number([...readFileSync(logFile, 'utf8').matchAll(/became leader at term (\d+)/g)].at(-1)?.[1] ?? 0);
+}
+
 /** A bridge with addresses from the range that RFC 2544 reserves for benchmarks. */
 class Network {
   readonly #bridge = `k3s${process.pid}`;
   readonly #prefix = `198.18.${randomInt(256)}`;
-  readonly #hosts: string[] = [];
-  #hasBridge = false;
+  readonly #undo: string[] = [];
+  #hosts = 0;
 
   addHost(): { name: string; address: string } {
-    if (!this.#hasBridge) {
+    const index = this.#hosts++;
+    if (index === 0) {
       ip(`link add ${this.#bridge} up type bridge`);
-      this.#hasBridge = true;
+      this.#undo.push(`link delete ${this.#bridge}`);
       ip(`address add ${this.#prefix}.1/24 dev ${this.#bridge}`);
     }
-    const name = `${this.#bridge}-${this.#hosts.length}`;
-    const address = `${this.#prefix}.${10 + this.#hosts.length}`;
+    const name = `${this.#bridge}-${index}`;
+    const address = `${this.#prefix}.${10 + index}`;
     ip(`netns add ${name}`);
-    this.#hosts.push(name);
+    this.#undo.push(`netns delete ${name}`);
     ip(`link add ${name} up master ${this.#bridge} type veth peer name eth0 netns ${name}`);
+    // Deleting a namespace frees its links only later, and the next turn uses the same names.
+    this.#undo.push(`link delete ${name}`);
     for (const link of ['lo', 'eth0']) ip(`-n ${name} link set ${link} up`);
     ip(`-n ${name} address add ${address}/24 dev eth0`);
     // k3s needs a default route. No host has the gateway's address.
@@ -118,12 +134,7 @@ class Network {
   }
 
   remove(): void {
-    for (const name of this.#hosts) {
-      // Deleting a namespace frees its links only later, and the next turn uses the same names.
-      ip(`link delete ${name}`);
-      ip(`netns delete ${name}`);
-    }
-    if (this.#hasBridge) ip(`link delete ${this.#bridge}`);
+    for (const command of this.#undo.splice(0).reverse()) ip(command);
   }
 }
 

@@ -30,6 +30,7 @@ export async function startTrimastServers(): Promise<RunningServers> {
       const leader = await cluster.leader();
       return servers.find(({ pid }) => pid === leader.pid)!;
     },
+    leadsStore: () => true,
     stop: () => cluster.destroy(),
   };
 }

@@ -39,5 +39,7 @@ export interface RunningServers {
   readonly servers: readonly Server[];
   /** Returns the server whose controllers are active. */
   controllersHost(): Promise<Server>;
+  /** Whether the server that `controllersHost` returned is also the Raft leader. */
+  leadsStore(controllersHost: Server): boolean;
   stop(): Promise<void>;
 }
