@@ -3,9 +3,9 @@
  *
  *   ./trimast bench compare [SECTION...] [--rounds N] [--limit-minutes N] [--without-peers]
  *
- * A section is `k3s`, `store`, `api`, or a cluster size as NODESxPODS. `k3s` needs root and TRIMAST_K3S_BIN, and runs by
- * default if that is set. `--limit-minutes` (default 60) limits the wait for a cluster's pods. With TRIMAST_KEEP=1 the
- * results replace those in the repository. README.md describes the method.
+ * A section is `k3s`, `store`, `api`, or a cluster size as NODESxPODS. `k3s` needs root and TRIMAST_K3S_BIN, and runs
+ * by default if that is set. `--limit-minutes` (default 60) limits the wait for a cluster's pods. With TRIMAST_KEEP=1
+ * the results replace those in the repository. README.md describes the method.
  */
 import { parseArgs } from 'node:util';
 import { compare } from './compare/run.ts';
