@@ -3,7 +3,7 @@
  * each server gets its own network and mount namespaces. Their network has no route out.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { randomInt } from 'node:crypto';
+import { randomBytes, randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -26,10 +26,11 @@ const tunedFlags = [
     shortLeases.map((setting) => `--${component}-arg=leader-elect-${setting}`),
   ),
 ];
-/** The host's /etc/rancher is hidden, because its configuration could name a real datastore or kubeconfig. */
+/** Hides a k3s installation of the host, whose configuration could name a real datastore or kubeconfig. */
 const isolate = `hostname "$1" && mount -t tmpfs none /run &&
   mount -t overlay -o "lowerdir=/etc,upperdir=$2/etc,workdir=$2/overlay" none /etc &&
-  mkdir -p /etc/rancher && mount -t tmpfs none /etc/rancher && shift 2 && exec "$@"`;
+  mkdir -p /etc/rancher && mount -t tmpfs none /etc/rancher &&
+  { [ ! -d /var/lib/rancher ] || mount -t tmpfs none /var/lib/rancher; } && shift 2 && exec "$@"`;
 
 export const k3sBinary = (): string | undefined => process.env.TRIMAST_K3S_BIN || undefined;
 
@@ -46,19 +47,21 @@ export async function startK3s(binary: string, isTuned: boolean): Promise<Runnin
     network.remove();
   };
   const servers: Server[] = [];
+  // Every local user can reach the servers and read their arguments, and the token gives control of a root process.
+  const token = randomBytes(24).toString('hex');
   try {
     for (const index of [0, 1, 2]) {
       const { name, address } = network.addHost();
       const home = join(directory, String(index));
       for (const part of ['etc', 'overlay']) mkdirSync(join(home, part), { recursive: true });
       const flags = [
-        ...[servers[0] ? `--server=${servers[0].access.server}` : '--cluster-init', '--token=bench'],
+        servers[0] ? `--server=${servers[0].access.server}` : '--cluster-init',
         ...['--disable-agent', `--disable=${disabledAddons}`, `--node-ip=${address}`, `--data-dir=${home}/data`],
         ...(isTuned ? tunedFlags : []),
       ];
       const inNamespaces = ['netns', 'exec', name, 'unshare', '--uts', 'sh', '-c', isolate, 'sh', `k${index}`, home];
       const log = openSync(join(home, 'log'), 'a');
-      const env = { PATH: `${process.env.PATH}:/usr/lib/cni`, HOME: home };
+      const env = { PATH: `${process.env.PATH}:/usr/lib/cni`, HOME: home, K3S_TOKEN: token };
       const child = spawn('ip', [...inNamespaces, binary, 'server', ...flags], { stdio: ['ignore', log, log], env });
       closeSync(log);
       children.push(child);
