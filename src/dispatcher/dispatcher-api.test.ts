@@ -2,7 +2,7 @@
  * The dispatcher over the real API and the real store: authorization, admission, conflicts and deletion are as in
  * production.
  */
-import { Server } from '@grpc/grpc-js';
+import { Server, status } from '@grpc/grpc-js';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import type { Lease } from '../api/generated/types/coordination-v1.ts';
 import type { Event, Node, Pod } from '../api/generated/types/core-v1.ts';
@@ -265,4 +265,58 @@ it("a node receives its pods' RuntimeClasses and its own labels and taints, but 
   await agent.until(() => (agent.objects.get('nodes//n1') as Node).metadata?.labels?.of === 'n1');
   expect((agent.objects.get('nodes//n1') as Node).spec?.taints).toMatchObject(taints);
   expect(agent.objects.has('nodes//n2')).toBe(false);
+});
+
+const inUse = async () => (await api.client.get<Node>(resources.nodes, { name: 'n1' })).status?.volumesInUse;
+const reportVolumes = (agent: TestAgent, ...names: string[]) =>
+  agent.report({ kind: Kind.NODE_STATUS, name: 'n1', object: names.length > 0 ? { volumesInUse: names } : {} });
+
+it('ends an abandoned session whose late report would erase a volume in use', async () => {
+  const abandoned = await session(await master());
+  await reportVolumes(await session(await master()), 'disk');
+  await expect(reportVolumes(abandoned)).rejects.toMatchObject({ code: status.ABORTED });
+  expect(await inUse()).toEqual(['disk']);
+});
+
+it('fences an abandoned session even if the next one reports the volumes that are already listed', async () => {
+  const abandoned = await session(await master());
+  await reportVolumes(abandoned, 'disk');
+  await reportVolumes(await session(await master()), 'disk');
+  await expect(reportVolumes(abandoned)).rejects.toMatchObject({ code: status.ABORTED });
+  expect(await inUse()).toEqual(['disk']);
+});
+
+it('keeps a volume in use when a late Hello does not list it', async () => {
+  const agent = await session(await master());
+  await reportVolumes(agent, 'disk');
+  await session(await master());
+  expect(await inUse()).toEqual(['disk']);
+  await reportVolumes(agent);
+  expect(await inUse()).toBeUndefined();
+});
+
+it('keeps a volume in use when an abandoned session restores the status of a lost node', async () => {
+  await session(await master());
+  const agent = await session(await master());
+  await reportVolumes(agent, 'disk');
+  agent.close();
+  const conditions = [{ type: 'Ready', status: 'Unknown', reason: 'NodeStatusUnknown' }];
+  await api.client.patch(resources.nodes, { name: 'n1' }, 'merge', { status: { conditions } }, 'status');
+  const ready = async () => (await api.client.get<Node>(resources.nodes, { name: 'n1' })).status?.conditions?.[0];
+  await expect.poll(ready).toMatchObject({ status: 'True' });
+  expect(await inUse()).toEqual(['disk']);
+});
+
+it('lets a new session release the volumes of its predecessor', async () => {
+  await reportVolumes(await session(await master()), 'disk');
+  await reportVolumes(await session(await master()));
+  expect(await inUse()).toBeUndefined();
+});
+
+it('fences an abandoned session after the Node was deleted and registered again', async () => {
+  const abandoned = await session(await master());
+  await api.client.delete(resources.nodes, { name: 'n1' });
+  await api.client.create<Node>(resources.nodes, { metadata: { name: 'n1' }, status: { volumesInUse: ['disk'] } });
+  await expect(reportVolumes(abandoned)).rejects.toMatchObject({ code: status.ABORTED });
+  expect(await inUse()).toEqual(['disk']);
 });

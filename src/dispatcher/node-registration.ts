@@ -1,14 +1,18 @@
 /**
  * Creates a Node, and updates its labels, annotations and status, from its agent's report. The spec of an existing Node
- * is never changed.
+ * is never changed. Only a report removes a volume from `volumesInUse`: a Hello or a restore may come from an abandoned
+ * session, and the fence cannot tell.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { status as grpcStatus } from '@grpc/grpc-js';
 import type { Node, NodeStatus } from '../api/generated/types/core-v1.ts';
 import { providedAddressAnnotation } from '../api/kinds/node/of-cloud.ts';
 import { isReason } from '../api/status.ts';
 import { resources } from '../api/types.ts';
 import type { ApiClient } from '../client/types.ts';
+import { DispatchError } from './dispatch-error.ts';
 import { type RetryOptions, retry } from './retry.ts';
+import type { SessionFence } from './session-fence.ts';
 import { isJudgedLost, lacksAllocatable, mergeNodeStatus } from './status-merge.ts';
 
 /**
@@ -24,11 +28,19 @@ export function isRegistered(current: Node | undefined, hello: Node): boolean {
  *
  * @throws ApiError for a permanent failure
  */
-export async function registerNode(client: ApiClient, name: string, hello: Node, options: RetryOptions): Promise<void> {
+export async function registerNode(
+  client: ApiClient,
+  name: string,
+  hello: Node,
+  options: RetryOptions,
+  fence?: SessionFence,
+): Promise<void> {
   await retry(options, async () => {
     const current = (await find(client, name)) ?? (await create(client, name, hello));
     const labelled = await label(client, current, hello);
-    if (changesStatus(labelled, hello.status)) await writeStatus(client, labelled, hello.status ?? {});
+    fence?.inherit(labelled);
+    if (changesStatus(labelled, hello.status))
+      await writeStatus(client, labelled, keepingVolumes(labelled, hello.status ?? {}));
   });
 }
 
@@ -36,16 +48,23 @@ export async function registerNode(client: ApiClient, name: string, hello: Node,
  * Merges the reported status into the Node's status, and retries transient failures.
  *
  * @throws ApiError for a permanent failure
+ * @throws DispatchError if the fence does not admit the report
  */
 export async function reportNodeStatus(
   client: ApiClient,
   name: string,
   reported: NodeStatus,
   options: RetryOptions,
+  fence?: SessionFence,
 ): Promise<void> {
-  await retry(options, async () => {
-    await writeStatus(client, await client.get<Node>(resources.nodes, { name }), reported);
+  const isAdmitted = await retry(options, async () => {
+    const current = await client.get<Node>(resources.nodes, { name });
+    if (fence && !fence.admits(current)) return false;
+    await writeStatus(client, fence && reported.volumesInUse?.length ? fence.claim(current) : current, reported);
+    return true;
   });
+  if (!isAdmitted)
+    throw new DispatchError(grpcStatus.ABORTED, 'another session has reported for this node, or its Node was replaced');
 }
 
 /**
@@ -65,7 +84,7 @@ export async function restoreNodeStatus(
     const current = await client.get<Node>(resources.nodes, { name });
     const reported = due();
     if (!reported || !needsRestore(current.status, reported)) return false;
-    await writeStatus(client, current, reported);
+    await writeStatus(client, current, keepingVolumes(current, reported));
     return true;
   });
 }
@@ -75,14 +94,20 @@ export function needsRestore(current: NodeStatus | undefined, reported: NodeStat
   return isJudgedLost(current) || lacksAllocatable(current, reported);
 }
 
-/** Whether the report changes anything other than heartbeat times. */
+/** Whether the status in a Hello changes anything other than heartbeat times. */
 function changesStatus(current: Node, reported: NodeStatus | undefined): boolean {
   if (!reported) return false;
   // The API server drops empty strings.
   const isKept = (name: string, value: unknown) => name !== 'lastHeartbeatTime' && value !== '';
   const timeless = (status: NodeStatus | undefined): unknown =>
     JSON.parse(JSON.stringify(status ?? {}, (name, value) => (isKept(name, value) ? value : undefined)));
-  return !isDeepStrictEqual(timeless(merge(current, reported)), timeless(current.status));
+  return !isDeepStrictEqual(timeless(merge(current, keepingVolumes(current, reported))), timeless(current.status));
+}
+
+/** Adds the volumes that the Node lists as in use. The agent's next report removes those that it has released. */
+function keepingVolumes(current: Node, reported: NodeStatus): NodeStatus {
+  const volumesInUse = [...new Set([...(current.status?.volumesInUse ?? []), ...(reported.volumesInUse ?? [])])];
+  return volumesInUse.length > 0 ? { ...reported, volumesInUse } : reported;
 }
 
 async function find(client: ApiClient, name: string): Promise<Node | undefined> {

@@ -13,6 +13,7 @@ import type { ApiClient } from '../client/types.ts';
 import type { AssignmentSource } from './assignment-source.ts';
 import { isRegistered, needsRestore, registerNode, reportNodeStatus, restoreNodeStatus } from './node-registration.ts';
 import type { RetryOptions } from './retry.ts';
+import { SessionFence, sessionOf } from './session-fence.ts';
 import { isJudgedLost } from './status-merge.ts';
 
 export interface NodeStatusKeeperOptions extends RetryOptions {
@@ -26,6 +27,7 @@ export interface NodeStatusKeeperOptions extends RetryOptions {
 
 export class NodeStatusKeeper {
   readonly #options: NodeStatusKeeperOptions;
+  readonly #fence = new SessionFence();
   /** The agent's last reported status. Undefined until the node is registered. */
   #reported: NodeStatus | undefined;
   #restoring = false;
@@ -43,8 +45,10 @@ export class NodeStatusKeeper {
   async register(hello: Node): Promise<void> {
     const { client, nodeName, source } = this.#options;
     // Skip the write if the cached Node already matches. If the cache is stale, the outstanding watch event triggers
-    // `check` later.
-    if (!isRegistered(source.node(nodeName), hello)) await registerNode(client, nodeName, hello, this.#options);
+    // `check` later. A node with volumes is read anyway, because a stale session ID would end this session.
+    const cached = source.node(nodeName);
+    if (cached && isRegistered(cached, hello) && sessionOf(cached) === undefined) this.#fence.inherit(cached);
+    else await registerNode(client, nodeName, hello, this.#options, this.#fence);
     this.#reported = hello.status;
     // The node may have been marked lost during registration, when there was no report to restore yet.
     this.check();
@@ -54,12 +58,13 @@ export class NodeStatusKeeper {
    * Writes a reported status, and remembers it for later restores.
    *
    * @throws ApiError for a permanent failure, with reason `Gone` if the Node was deleted
+   * @throws DispatchError if another session has listed volumes since this one began
    */
   async report(status: NodeStatus): Promise<void> {
     const { client, nodeName } = this.#options;
     this.#reported = status;
     try {
-      await reportNodeStatus(client, nodeName, status, this.#options);
+      await reportNodeStatus(client, nodeName, status, this.#options, this.#fence);
     } catch (error) {
       if (!isReason(error, 'NotFound')) throw error;
       // Agents log a warning for every refusal except NotFound, which is routine for pods.

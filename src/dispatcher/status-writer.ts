@@ -43,7 +43,7 @@ export class StatusWriter {
   /**
    * Returns the permanently rejected updates.
    *
-   * @throws the last transient failure, once the signal has aborted
+   * @throws DispatchError if the session is fenced, or the last transient failure once the signal has aborted
    */
   async write(batch: StatusBatch): Promise<Refusal[]> {
     const inBulk = this.#createEvents(batch.updates);

@@ -657,7 +657,7 @@ class RunningNode implements NodeAgent {
     const node = this.#wanted.get('nodes', '', this.#options.identity.name) as Node | undefined;
     const [podCidr] = podRanges(node);
     if (podCidr !== undefined) this.#options.onPodCidr?.(podCidr);
-    // A late report from an abandoned session can erase a volume, which could then be detached while it is mounted.
+    // A late Hello can add a volume that is no longer in use, and a master of release 0.2.0 can erase one that is.
     if (String(node?.status?.volumesInUse ?? []) !== String(this.#volumesInUse))
       this.#reportedAtMs = Number.NEGATIVE_INFINITY;
     this.#checkHealthIn(0);
