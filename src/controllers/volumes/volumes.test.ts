@@ -55,12 +55,19 @@ it('binds concurrent claims to distinct volumes, and releases the volume of a de
   expect(volumes().find(({ status }) => status?.phase === 'Released')?.metadata?.name).toBe(volumeName);
 });
 
-it('releases the volume of a deleted claim only after its node has unmounted it', async () => {
+const readiness = (status: string) => ({ conditions: [{ type: 'Ready', status }] });
+
+it.each([
+  ['a ready node has unmounted it', 'True', { volumesInUse: [] }],
+  ['an unready node has unmounted it', 'False', { volumesInUse: [] }],
+  ['a ready node is lost', 'True', readiness('Unknown')],
+  ['an unready node is lost', 'False', readiness('Unknown')],
+])('releases the volume of a deleted claim only after %s', async (_title, ready, change) => {
   const csi = { driver: 'disks.example.com', volumeHandle: 'vol' };
   const { hostPath: _, ...spec } = volume('made').spec!;
   await h.client.create(resources.persistentVolumes, { ...volume('made'), spec: { ...spec, csi } });
   await h.client.create(resources.persistentVolumeClaims, claim('data'));
-  const status = { conditions: [{ type: 'Ready', status: 'True' }], volumesInUse: [volumeInUse(csi)] };
+  const status = { ...readiness(ready), volumesInUse: [volumeInUse(csi)] };
   const node: Node = { metadata: { name: 'a' }, status };
   h.client.seed(resources.nodes, node);
   void volumeBinderController(h.context).run();
@@ -69,9 +76,10 @@ it('releases the volume of a deleted claim only after its node has unmounted it'
   // Once a second volume is reconciled, the first one has been too.
   await h.client.create(resources.persistentVolumes, volume('other'));
   await h.client.until(() => phases(volumes()).includes('Available'));
+  await h.client.idle();
   expect(phases(volumes())).toContain('Bound');
   h.client.change<Node>(resources.nodes, { name: 'a' }, (one) => {
-    one.status = { ...status, volumesInUse: [] };
+    one.status = { ...status, ...change };
   });
   await h.client.until(() => phases(volumes()).includes('Released'));
 });

@@ -10,6 +10,8 @@ import { isFinished } from '../../shared/pods.ts';
 
 /** How long an unready or deleted node may keep a volume that none of its pods needs, as in Kubernetes. */
 export const forceAfterMs = 6 * 60_000;
+/** How long the agent of a Node that was registered again gets to list the volumes that were attached earlier. */
+const relistMs = 60_000;
 const outOfService = 'node.kubernetes.io/out-of-service';
 
 export interface AttachmentWorld {
@@ -63,7 +65,7 @@ export function planAttachments(volume: PersistentVolume, world: AttachmentWorld
 }
 
 /** Returns how long to wait before detaching, or 0 if the volume may be detached now. */
-function detachWaitMs(volume: PersistentVolume, { spec }: VolumeAttachment, world: AttachmentWorld): number {
+function detachWaitMs(volume: PersistentVolume, { metadata, spec }: VolumeAttachment, world: AttachmentWorld): number {
   const node = world.node(spec.nodeName);
   const { nowMs } = world;
   const leftMs = Math.max(0, (world.unwantedSinceMs(spec.nodeName) ?? nowMs) + forceAfterMs - nowMs);
@@ -75,6 +77,10 @@ function detachWaitMs(volume: PersistentVolume, { spec }: VolumeAttachment, worl
     // A ready node releases the volume itself, so the timeout forces a detach only from an unready node.
     return isReady ? forceAfterMs : leftMs;
   }
+  // A late Hello may have registered the Node again, with an outdated list. `leftMs` limits a wrong clock's effect.
+  const registeredMs = Date.parse(node.metadata?.creationTimestamp ?? '');
+  if (Date.parse(metadata?.creationTimestamp ?? '') < registeredMs)
+    return Math.min(leftMs, Math.max(0, registeredMs + relistMs - nowMs));
   // The node does not list the volume as in use. It would do so before mounting, so the volume is not mounted.
   return 0;
 }

@@ -21,7 +21,7 @@ import { gone } from '../../runtime/gone.ts';
 import { PendingWrites } from '../../runtime/pending-writes.ts';
 import { isFinished } from '../../shared/pods.ts';
 import { claimsOf } from '../../storage-protection/plan.ts';
-import { isReady, releasedBy, volumesInUse } from '../drivers/volumes-in-use.ts';
+import { isAlive, releasedBy, volumesInUse } from '../drivers/volumes-in-use.ts';
 import { planClaim, type Told } from './claim-plan.ts';
 import { GivenVolumes } from './given-volumes.ts';
 import { planVolume } from './volume-plan.ts';
@@ -143,7 +143,7 @@ class Binder {
   async #reconcileVolume(volume: PersistentVolume): Promise<undefined> {
     const claim = await this.#claimOf(volume);
     const { csi } = volume.spec ?? {};
-    const isMounted = csi !== undefined && this.#nodes.byIndex('volumesInUse', volumeInUse(csi)).some(isReady);
+    const isMounted = csi !== undefined && this.#nodes.byIndex('volumesInUse', volumeInUse(csi)).some(isAlive);
     const plan = planVolume(volume, claim, isMounted);
     if (plan.unbound) {
       await gone(this.#client.update(resources.persistentVolumes, plan.unbound));

@@ -8,13 +8,22 @@ export function volumesInUse(node: Node | undefined): readonly string[] {
   return node?.status?.volumesInUse ?? [];
 }
 
-/** Returns the volumes that the node has stopped listing, or all its volumes if it was deleted or became unready. */
+/** Returns the volumes that the node has stopped listing, or all if it was deleted or became unready or lost. */
 export function releasedBy({ object, old, isGone }: Change<Node>): readonly string[] {
-  if (isGone || (old && isReady(old) && !isReady(object))) return volumesInUse(object);
+  if (isGone || (old && readiness(old) !== readiness(object) && !isReady(object))) return volumesInUse(object);
   const now = new Set(volumesInUse(object));
   return volumesInUse(old).filter((name) => !now.has(name));
 }
 
-export function isReady({ status }: Node): boolean {
-  return status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True') === true;
+export function isReady(node: Node): boolean {
+  return readiness(node) === 'True';
+}
+
+/** Whether the node has not been marked lost. One that reports itself as not ready still has its volumes mounted. */
+export function isAlive(node: Node): boolean {
+  return readiness(node) !== 'Unknown';
+}
+
+function readiness({ status }: Node): string | undefined {
+  return status?.conditions?.find(({ type }) => type === 'Ready')?.status;
 }
