@@ -79,7 +79,7 @@ async function master(): Promise<string> {
   return `127.0.0.1:${port}`;
 }
 
-async function session(address: string, resumeRevision = 0): Promise<TestAgent> {
+async function session(address: string, resumeRevision = 0, more: Node['status'] = {}): Promise<TestAgent> {
   const agent = new TestAgent(address, nodeTls);
   cleanups.push(() => agent.close());
   const node: Node = {
@@ -100,6 +100,7 @@ async function session(address: string, resumeRevision = 0): Promise<TestAgent> 
         osImage: 'Debian',
         systemUUID: 's',
       },
+      ...more,
     },
   };
   return agent.hello({ node, resumeRevision }).synced();
@@ -289,10 +290,35 @@ it('fences an abandoned session even if the next one reports the volumes that ar
 it('keeps a volume in use when a late Hello does not list it', async () => {
   const agent = await session(await master());
   await reportVolumes(agent, 'disk');
-  await session(await master());
+  await session(await master(), 0, { conditions: [{ type: 'Ready', status: 'False' }] });
   expect(await inUse()).toEqual(['disk']);
   await reportVolumes(agent);
   expect(await inUse()).toBeUndefined();
+});
+
+it('adds the volumes of a Hello to the Node, and writes nothing for a Hello that lacks some', async () => {
+  await reportVolumes(await session(await master()), 'disk');
+  await session(await master(), 0, { volumesInUse: ['other'] });
+  expect(await inUse()).toEqual(['disk', 'other']);
+  updates = [];
+  await session(await master());
+  expect(updates).toEqual([]);
+});
+
+it('does not annotate a Node that lists no volumes', async () => {
+  await reportVolumes(await session(await master()));
+  expect((await api.client.get<Node>(resources.nodes, { name: 'n1' })).metadata?.annotations).toBeUndefined();
+});
+
+it.each([false, true])('keeps the fence when a user puts back a saved Node (annotated: %s)', async (isAnnotated) => {
+  const abandoned = await session(await master());
+  if (isAnnotated) await reportVolumes(abandoned, 'earlier');
+  const saved = await api.client.get<Node>(resources.nodes, { name: 'n1' });
+  await reportVolumes(await session(await master()), 'disk');
+  const { resourceVersion: _, ...metadata } = saved.metadata!;
+  await api.client.update<Node>(resources.nodes, { ...saved, metadata });
+  await expect(reportVolumes(abandoned)).rejects.toMatchObject({ code: status.ABORTED });
+  expect(await inUse()).toEqual(['disk']);
 });
 
 it('keeps a volume in use when an abandoned session restores the status of a lost node', async () => {

@@ -8,12 +8,13 @@
  * and the stream may be half-open.
  */
 import type { Node, NodeStatus } from '../api/generated/types/core-v1.ts';
+import { sessionOf } from '../api/kinds/node/reporting-session.ts';
 import { ApiError, isReason } from '../api/status.ts';
 import type { ApiClient } from '../client/types.ts';
 import type { AssignmentSource } from './assignment-source.ts';
 import { isRegistered, needsRestore, registerNode, reportNodeStatus, restoreNodeStatus } from './node-registration.ts';
 import type { RetryOptions } from './retry.ts';
-import { SessionFence, sessionOf } from './session-fence.ts';
+import { SessionFence } from './session-fence.ts';
 import { isJudgedLost } from './status-merge.ts';
 
 export interface NodeStatusKeeperOptions extends RetryOptions {
@@ -45,7 +46,7 @@ export class NodeStatusKeeper {
   async register(hello: Node): Promise<void> {
     const { client, nodeName, source } = this.#options;
     // Skip the write if the cached Node already matches. If the cache is stale, the outstanding watch event triggers
-    // `check` later. A node with volumes is read anyway, because a stale session ID would end this session.
+    // `check` later. A Node that names a session is read anyway, because a stale ID would end this session.
     const cached = source.node(nodeName);
     if (cached && isRegistered(cached, hello) && sessionOf(cached) === undefined) this.#fence.inherit(cached);
     else await registerNode(client, nodeName, hello, this.#options, this.#fence);

@@ -9,8 +9,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { Node } from '../api/generated/types/core-v1.ts';
-
-const sessionAnnotation = 'volume.trimast.io/reporting-session';
+import { sessionAnnotation, sessionOf } from '../api/kinds/node/reporting-session.ts';
 
 export class SessionFence {
   readonly #id = randomUUID();
@@ -31,11 +30,6 @@ export class SessionFence {
     const annotations = { ...node.metadata?.annotations, [sessionAnnotation]: this.#id };
     return { ...node, metadata: { ...node.metadata, annotations } };
   }
-}
-
-/** Returns the ID of the last session that listed volumes on this Node, if any has. */
-export function sessionOf(node: Node): string | undefined {
-  return node.metadata?.annotations?.[sessionAnnotation];
 }
 
 /** Includes the UID, because a Node that is registered again lists its volumes without naming a session. */

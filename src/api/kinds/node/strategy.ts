@@ -9,6 +9,7 @@ import { cidrWarnings } from '../address-warnings.ts';
 import { ambiguousInNode } from '../ambiguous-addresses.ts';
 import { each, matches, oneOf, required, requiredName } from '../checks.ts';
 import { keepAllButStatus, keepStatus, typedStrategy } from '../strategy.ts';
+import { keepSession } from './reporting-session.ts';
 
 const effects = ['NoExecute', 'NoSchedule', 'PreferNoSchedule'];
 
@@ -39,7 +40,10 @@ export const nodeStrategy = typedStrategy<Node>({
       ...node.status,
     };
   },
-  prepareForUpdate: keepStatus,
+  prepareForUpdate(node, old) {
+    keepStatus(node, old);
+    keepSession(node, old);
+  },
   prepareForStatusUpdate: keepAllButStatus,
   validate: ({ spec }) => [
     ...validateTaints(spec?.taints),
