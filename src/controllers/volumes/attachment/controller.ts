@@ -85,6 +85,7 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
       node: (node) => nodes.get(node),
       mayStillRun: (node) => !deletedLost.has(node),
       nowMs,
+      wallClockMs: clock.nowMs(),
       unwantedSinceMs: (node) => since.get(node),
     });
     if (plan.unwanted.length > 0) unwanted.set(name, new Map(plan.unwanted.map((node) => [node, since.get(node)!])));

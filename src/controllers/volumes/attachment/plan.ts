@@ -22,7 +22,10 @@ export interface AttachmentWorld {
   readonly node: (name: string) => Node | undefined;
   /** Whether the machine of a deleted Node may still run, and so may have the volume mounted. Default false. */
   readonly mayStillRun?: (node: string) => boolean;
+  /** The time on the same clock as `unwantedSinceMs`, usually a monotonic one. */
   readonly nowMs: number;
+  /** The time on the clock of the objects' timestamps. Default `nowMs`. */
+  readonly wallClockMs?: number;
   /** Returns since when no pod on the node has needed the volume. Undefined means since now. */
   readonly unwantedSinceMs: (node: string) => number | undefined;
 }
@@ -67,7 +70,7 @@ export function planAttachments(volume: PersistentVolume, world: AttachmentWorld
 /** Returns how long to wait before detaching, or 0 if the volume may be detached now. */
 function detachWaitMs(volume: PersistentVolume, { metadata, spec }: VolumeAttachment, world: AttachmentWorld): number {
   const node = world.node(spec.nodeName);
-  const { nowMs } = world;
+  const { nowMs, wallClockMs = nowMs } = world;
   const leftMs = Math.max(0, (world.unwantedSinceMs(spec.nodeName) ?? nowMs) + forceAfterMs - nowMs);
   // Without a Node, the agent cannot report that it has unmounted the volume.
   if (!node) return world.mayStillRun?.(spec.nodeName) ? leftMs : 0;
@@ -80,7 +83,7 @@ function detachWaitMs(volume: PersistentVolume, { metadata, spec }: VolumeAttach
   // A late Hello may have registered the Node again, with an outdated list. `leftMs` limits a wrong clock's effect.
   const registeredMs = Date.parse(node.metadata?.creationTimestamp ?? '');
   if (Date.parse(metadata?.creationTimestamp ?? '') < registeredMs)
-    return Math.min(leftMs, Math.max(0, registeredMs + relistMs - nowMs));
+    return Math.min(leftMs, Math.max(0, registeredMs + relistMs - wallClockMs));
   // The node does not list the volume as in use. It would do so before mounting, so the volume is not mounted.
   return 0;
 }

@@ -1,5 +1,5 @@
 /** Tests when volumes are attached and detached, including across leader changes. */
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Node } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import { resources } from '../../../api/types.ts';
@@ -194,5 +194,21 @@ it.each([[[]], [['example.com/hold']]])(
 it('does not attach a volume for a finished, terminating pod of a deleted Node', async () => {
   await seedUnmountingPod();
   await lead();
+  expect(nodes()).toEqual([]);
+});
+
+it('detaches from a Node that was registered again only after a minute', async () => {
+  // As on a real host, the monotonic clock does not count from 1970.
+  const startMs = clock.nowMs();
+  vi.spyOn(clock, 'monotonicMs').mockImplementation(() => clock.nowMs() - startMs);
+  seedAttachment();
+  await pass(1);
+  const node = nodeOf('a');
+  const creationTimestamp = new Date(clock.nowMs()).toISOString();
+  client.seed(resources.nodes, { ...node, metadata: { ...node.metadata, creationTimestamp } });
+  await lead();
+  await pass(0.75);
+  expect(nodes()).toEqual(['a']);
+  await pass(0.5);
   expect(nodes()).toEqual([]);
 });
