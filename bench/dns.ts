@@ -20,6 +20,7 @@ import { ServiceIndex } from '../src/dns/service-index.ts';
 import { systemClock } from '../src/lib/clock.ts';
 import { silentLogger } from '../src/lib/logger.ts';
 import { NetworkView } from '../src/network/view.ts';
+import { upperQuantile } from './measure/statistics.ts';
 
 const { values } = parseArgs({
   options: {
@@ -95,8 +96,7 @@ async function measure(): Promise<void> {
     const answered = await flood(port, questions, Number(values.seconds) * 1_000);
     const perCpuSecond = (answered / ((await cpu()) - before)) * 1_000_000;
     const latencies = await steady(port, questions, Number(values.rate), Number(values.seconds));
-    const at = (share: number) =>
-      latencies[Math.min(latencies.length - 1, Math.floor(latencies.length * share))]!.toFixed(2);
+    const at = (share: number) => upperQuantile(latencies, share).toFixed(2);
     console.log(
       `${kind}: ${Math.round(perCpuSecond).toLocaleString('en')} answers per CPU second; ` +
         `at ${values.rate}/s p50 ${at(0.5)} ms, p99 ${at(0.99)} ms, ${latencies.length} answered`,
@@ -125,7 +125,7 @@ async function flood(port: number, questions: readonly Buffer[], durationMs: num
   return answered;
 }
 
-/** Sends queries at a fixed rate without waiting for responses. Returns the sorted latencies in milliseconds. */
+/** Sends queries at a fixed rate without waiting for responses. Returns the latencies in milliseconds. */
 async function steady(port: number, questions: readonly Buffer[], rate: number, seconds: number): Promise<number[]> {
   const socket = createSocket({ type: 'udp4', recvBufferSize: 4 * 1024 * 1024 });
   await new Promise<void>((resolve) => socket.connect(port, '127.0.0.1', () => resolve()));
@@ -145,7 +145,7 @@ async function steady(port: number, questions: readonly Buffer[], rate: number, 
   }
   await new Promise((resolve) => setTimeout(resolve, 500));
   socket.close();
-  return latencies.sort((a, b) => a - b);
+  return latencies;
 }
 
 await (values.serve ? serve() : measure());

@@ -15,6 +15,7 @@ import { connect, SteadyWriter } from '../e2e/support/writer.ts';
 import type { ConfigMap } from '../src/api/generated/types/core-v1.ts';
 import { resources } from '../src/api/types.ts';
 import { EtcdPeer } from './etcd-peer.ts';
+import { upperQuantile } from './measure/statistics.ts';
 
 const kills = Number(process.argv[2] ?? 50);
 const writesPerSecond = Number(process.argv[3] ?? 200);
@@ -24,9 +25,8 @@ const settleTimeoutMs = 60_000;
 const bar = { medianMs: 250, maxMs: 600 };
 
 function summary(name: string, gaps: readonly number[]): { medianMs: number; maxMs: number } {
-  const sorted = [...gaps].sort((a, b) => a - b);
-  const medianMs = Math.round(sorted[Math.floor(sorted.length / 2)]!);
-  const maxMs = Math.round(sorted.at(-1)!);
+  const medianMs = Math.round(upperQuantile(gaps, 0.5));
+  const maxMs = Math.round(upperQuantile(gaps, 1));
   console.log(
     `${name}: gap median ${medianMs} ms, max ${maxMs} ms over ${gaps.length} kills at ${writesPerSecond} writes/s`,
   );

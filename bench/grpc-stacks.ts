@@ -18,6 +18,7 @@ import { createTestCa } from '../src/raft/test-certificates.ts';
 import { clients, type OpenClient } from './grpc-stacks/clients.ts';
 import { type Stack, stacks } from './grpc-stacks/protocol.ts';
 import { servers } from './grpc-stacks/servers.ts';
+import { upperQuantile } from './measure/statistics.ts';
 
 interface Server {
   readonly stack: Stack;
@@ -85,7 +86,7 @@ async function compare(dir: string): Promise<void> {
     for (let round = 0; round <= Number(values.rounds); round++) {
       for (const [index, server] of running.entries()) samples[index]!.push(await measure(server, tls, load));
     }
-    const medians = samples.map((all) => all.slice(1).sort((a, b) => a - b)[(all.length - 1) >> 1]!);
+    const medians = samples.map((all) => upperQuantile(all.slice(1), 0.5));
     const cells = medians.map(
       (micros, at) => `${stacks[at]} ${micros.toFixed(1)} µs (${(micros / medians[0]!).toFixed(2)} ×)`,
     );

@@ -15,6 +15,7 @@ import { ManualClock } from '../src/lib/clock.ts';
 import { defaultProfiles } from '../src/scheduler/configuration/read.ts';
 import { SchedulingCore } from '../src/scheduler/core.ts';
 import { PodReader, toNodeFacts } from '../src/scheduler/pod-info.ts';
+import { upperIndex } from './measure/statistics.ts';
 import { hostname, podOf, wishes, zone } from './node/scheduler-load.ts';
 import { writeResults } from './write-results.ts';
 
@@ -106,7 +107,7 @@ const rounds = Number(process.argv[2] ?? 3);
 const results: Record<string, Measure> = {};
 for (const [name, run] of Object.entries({ mixed: () => mixed(), hopeless: () => mixed(2_000), preemption })) {
   const measures = Array.from({ length: rounds }, run).sort((a, b) => a.podsPerSecond - b.podsPerSecond);
-  const median = measures[Math.floor(rounds / 2)]!;
+  const median = measures[upperIndex(rounds, 0.5)]!;
   results[name] = median;
   const { podsPerSecond, pods, placed, wallSeconds } = median;
   console.log(

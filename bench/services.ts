@@ -50,7 +50,7 @@ async function compare(bin: string): Promise<void> {
   const machine = { cpus: cpus().length, model: cpus()[0]?.model, kernel: release(), node: process.version };
   const rounded = ({ firstSyncMs, changeMs, cpuMsPerChange }: SideFigures) => ({
     firstSyncMs: Math.round(firstSyncMs),
-    changeMs: { p50: Math.round(quantile(changeMs, 0.5)), max: Math.round(changeMs.at(-1)!) },
+    changeMs: { p50: Math.round(quantile(changeMs, 0.5)), max: Math.round(quantile(changeMs, 1)) },
     cpuMsPerChange: Math.round(cpuMsPerChange),
   });
   const [trimast, kubeProxy] = [rounded(figures.trimast), rounded(figures.kubeProxy)];
@@ -123,7 +123,6 @@ for (let i = 0; i < changesMeasured; i++) {
   const count = endpoints + (i % 2 === 0 ? -1 : 1);
   times.push(await timed(() => view.apply([toldSlice(number, count, revision)], BigInt(revision))));
 }
-times.sort((a, b) => a - b);
 console.log(
   `one endpoint's change to the kernel: p50 ${quantileText(times, 0.5)}, p99 ${quantileText(times, 0.99)}, worst ${quantileText(times, 1)}`,
 );
@@ -134,7 +133,6 @@ for (let i = 0; i < 20; i++) {
   await command.apply(`add table ip empty${i}\n`);
   empty.push(performance.now() - beganMs);
 }
-empty.sort((a, b) => a - b);
 console.log(`an empty table for comparison: p50 ${quantileText(empty, 0.5)}`);
 proxy.stop();
 nftables.stop();

@@ -11,6 +11,7 @@ import type { ConfigMap } from '../src/api/generated/types/core-v1.ts';
 import { ApiError } from '../src/api/status.ts';
 import { resources } from '../src/api/types.ts';
 import type { HttpClient } from '../src/client/http-client.ts';
+import { upperQuantile } from './measure/statistics.ts';
 
 const mib = Number(process.argv[2] ?? 1024);
 const writesPerSecond = Number(process.argv[3] ?? 200);
@@ -51,7 +52,7 @@ async function fill(client: HttpClient): Promise<void> {
 }
 
 /**
- * Writes until `end` settles, and returns the sorted latencies in milliseconds. The load is open-loop: a slow response
+ * Writes until `end` settles, and returns the latencies in milliseconds. The load is open-loop: a slow response
  * does not delay the next request.
  */
 async function measure(client: HttpClient, prefix: string, end: Promise<unknown>): Promise<number[]> {
@@ -74,13 +75,13 @@ async function measure(client: HttpClient, prefix: string, end: Promise<unknown>
   clearInterval(timer);
   await Promise.all(pending);
   if (failures > 0) console.log(`${prefix}: ${failures} of ${next} writes failed`);
-  return latencies.sort((a, b) => a - b);
+  return latencies;
 }
 
-function report(name: string, sorted: readonly number[]): number {
-  const at = (share: number) => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))]!;
+function report(name: string, latenciesMs: readonly number[]): number {
+  const at = (share: number) => upperQuantile(latenciesMs, share);
   const [median, p99, max] = [at(0.5), at(0.99), at(1)].map((ms) => Math.round(ms * 10) / 10);
-  console.log(`${name}: ${sorted.length} writes, median ${median} ms, p99 ${p99} ms, max ${max} ms`);
+  console.log(`${name}: ${latenciesMs.length} writes, median ${median} ms, p99 ${p99} ms, max ${max} ms`);
   return at(0.99);
 }
 

@@ -11,6 +11,7 @@ import { Cluster, type Member } from '../e2e/support/cluster.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { PutRequestSchema, WatchRequestSchema } from '../src/gen/etcd/etcdserverpb/rpc_pb.ts';
 import { processCpuMs } from './measure/cpu-time.ts';
+import { upperQuantile } from './measure/statistics.ts';
 
 const watchers = Number(process.argv[2] ?? 1000);
 const writes = Number(process.argv[3] ?? 100);
@@ -190,14 +191,12 @@ async function measure(api: Interface, leader: Member, replica: Member): Promise
   }
   const cpuUs = ((ticksOf(replica.pid!) - ticksBefore) * 10_000) / (writes * watchers);
   for (const session of [writer, ...sessions]) session.destroy();
-  const sorted = sightings.latenciesMs.sort((a, b) => a - b);
-  const at = (values: readonly number[], share: number) =>
-    values[Math.min(values.length - 1, Math.floor(values.length * share))]!.toFixed(1);
-  const p99 = Number(at(sorted, 0.99));
-  acknowledgedMs.sort((a, b) => a - b);
+  const { latenciesMs } = sightings;
+  const at = (values: readonly number[], share: number) => upperQuantile(values, share).toFixed(1);
+  const p99 = Number(at(latenciesMs, 0.99));
   console.log(
     `${api.name}: ${writes} writes, ${watchers} watchers on ${sessions.length} connections to ${replica.name}: ` +
-      `seen after median ${at(sorted, 0.5)} ms, p99 ${p99} ms, max ${at(sorted, 1)} ms; ` +
+      `seen after median ${at(latenciesMs, 0.5)} ms, p99 ${p99} ms, max ${at(latenciesMs, 1)} ms; ` +
       `acknowledged after median ${at(acknowledgedMs, 0.5)} ms; ${cpuUs.toFixed(1)} µs of the replica's processor time for each event (bar: p99 ${barMs} ms): ${p99 <= barMs ? 'reached' : 'MISSED'}`,
   );
   return p99 <= barMs;

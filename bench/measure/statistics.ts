@@ -1,4 +1,4 @@
-/** The statistics of all benchmarks. Each function returns NaN for no values. */
+/** The medians and quantiles of all benchmarks. A statistic of no values is NaN. */
 
 export interface Quantiles {
   readonly p50: number;
@@ -20,6 +20,19 @@ export function median(values: readonly number[]): number {
 /** Uses the nearest-rank method. */
 export function quantile(values: readonly number[], share: number): number {
   return values.toSorted((a, b) => a - b)[Math.max(0, Math.ceil(values.length * share) - 1)] ?? Number.NaN;
+}
+
+/**
+ * Like `quantile`, but a share that falls exactly between two values gives the higher one. Some benchmarks have
+ * released figures with this definition.
+ */
+export function upperQuantile(values: readonly number[], share: number): number {
+  return values.toSorted((a, b) => a - b)[upperIndex(values.length, share)] ?? Number.NaN;
+}
+
+/** The position of `upperQuantile` among `count` sorted values. */
+export function upperIndex(count: number, share: number): number {
+  return Math.min(count - 1, Math.floor(count * share));
 }
 
 /** Rounds to one decimal place. */

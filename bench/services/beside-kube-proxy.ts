@@ -14,12 +14,11 @@ import { stockKubeconfig } from '../../e2e/support/stock-components.ts';
 import { connect } from '../../e2e/support/writer.ts';
 import type { Service } from '../../src/api/generated/types/core-v1.ts';
 import { resources, type TypedObject } from '../../src/api/types.ts';
-import { statFields } from '../measure/cpu-time.ts';
+import { statFields, ticksPerSecond } from '../measure/cpu-time.ts';
 import { endpoint, endpointsOf, namespace, service, slice, sliceName } from './objects.ts';
 import type { Question } from './prober.ts';
 
 const writers = 32;
-const ticksPerSecond = 100;
 /** The number of Services that are probed to detect the end of the initial sync. */
 const samples = 20;
 const timeoutMs = 180_000;
@@ -34,7 +33,7 @@ const pauseMs = { trimast: 50, 'kube-proxy': 1_200 };
 
 export interface SideFigures {
   readonly firstSyncMs: number;
-  /** The sorted times from the start of the API write until connections reach the endpoint. */
+  /** The times from the start of the API write until connections reach the endpoint. */
   readonly changeMs: readonly number[];
   /** The CPU time per change, including the proxy's child processes. */
   readonly cpuMsPerChange: number;
@@ -147,7 +146,7 @@ async function measure(
   }
   client.close();
   const cpuMsPerChange = ((cpuSeconds(pid) - before) * 1_000) / changes;
-  return { firstSyncMs, changeMs: changeMs.sort((a, b) => a - b), cpuMsPerChange };
+  return { firstSyncMs, changeMs, cpuMsPerChange };
 }
 
 /** The network namespace of a worker, which its prober keeps alive. */

@@ -2,7 +2,7 @@
  * Starts three k3s servers with embedded etcd and without agents. k3s binds fixed ports and writes to /etc and /run, so
  * each server gets its own network and mount namespaces. Their network has no route out.
  */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { randomBytes, randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
@@ -16,7 +16,8 @@ import type { ClusterAccess } from '../../../src/client/kubeconfig.ts';
 import type { RunningServers, Server } from './types.ts';
 
 const startLimitMs = 180_000;
-/** These add-ons need a node, and Trimast's cluster runs none either. */
+const versionLimitMs = 60_000;
+/** These add-ons only deploy pods, which need a node. ServiceLB stays on, because its controller runs in the server. */
 const disabledAddons = 'traefik,metrics-server,coredns,local-storage';
 /** A Lease lasts whole seconds, and a process that misses its renew deadline exits with its whole server. */
 const shortLeases = ['lease-duration=3s', 'renew-deadline=2s', 'retry-period=500ms'];
@@ -34,8 +35,12 @@ const isolate = `hostname "$1" && mount -t tmpfs none /run &&
 
 export const k3sBinary = (): string | undefined => process.env.TRIMAST_K3S_BIN || undefined;
 
+/** @throws if `binary` cannot be run, or is not k3s */
 export function k3sVersion(binary: string): string {
-  return /v\d\S+/.exec(execFileSync(binary, ['--version'], { encoding: 'utf8' }))?.[0] ?? 'of unknown version';
+  const { error, status, stdout } = spawnSync(binary, ['--version'], { encoding: 'utf8', timeout: versionLimitMs });
+  if (status === 0 && stdout.includes('k3s')) return /v\d\S+/.exec(stdout)?.[0] ?? 'of unknown version';
+  const reason = error ? `cannot be run (${(error as NodeJS.ErrnoException).code})` : 'prints no version of k3s';
+  throw new Error(`TRIMAST_K3S_BIN must be the path of a k3s binary, but ${JSON.stringify(binary)} ${reason}`);
 }
 
 export async function startK3s(binary: string, isTuned: boolean): Promise<RunningServers> {
