@@ -90,14 +90,24 @@ export async function fetchSnapshot(client: GrpcClient<typeof ClusterService>): 
   return receiveSnapshot(client.serverStream(ClusterService.method.snapshot, {}));
 }
 
-/** Like {@link fetchSnapshot}, but cancels the call once `use` ends. An unread call would keep the process alive. */
+/**
+ * Like {@link fetchSnapshot}, but cancels the call once `use` ends. An unread call would keep the process alive.
+ * Only the start has a timeout, because a large snapshot takes long. Keepalive pings do not cover it: they begin after
+ * the TLS handshake.
+ */
 export async function withSnapshot<T>(
   client: GrpcClient<typeof ClusterService>,
   use: (snapshot: TakenSnapshot) => Promise<T>,
+  startTimeoutMs = stalledTimeoutMs,
 ): Promise<T> {
   const stream = client.serverStream(ClusterService.method.snapshot, {});
+  const timer = setTimeout(
+    () =>
+      stream.destroy(new Error(`the master's gRPC port did not start a snapshot within ${startTimeoutMs / 1000} s`)),
+    startTimeoutMs,
+  );
   try {
-    return await use(await receiveSnapshot(stream));
+    return await use(await receiveSnapshot(stream).finally(() => clearTimeout(timer)));
   } finally {
     stream.on('error', () => undefined).cancel();
   }

@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
@@ -21,4 +22,15 @@ test('withSnapshot cancels the call if the snapshot cannot be written', async ()
 
   await expect(withSnapshot(client, () => Promise.reject(new Error('disk full')))).rejects.toThrow('disk full');
   await expect(cancelled).resolves.toBeDefined();
+});
+
+test('withSnapshot gives up on a port that accepts the connection and stays silent', async () => {
+  const server = createServer((socket) => socket.resume()).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const client = new GrpcClient(ClusterService, `127.0.0.1:${port}`, grpc.credentials.createSsl());
+  onTestFinished(() => client.close());
+
+  await expect(withSnapshot(client, async () => undefined, 200)).rejects.toThrow('did not start a snapshot within');
 });
