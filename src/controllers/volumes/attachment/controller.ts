@@ -19,7 +19,7 @@ import { isDeleting } from '../../shared/owners.ts';
 import { claimsOf } from '../../storage-protection/plan.ts';
 import { isReady, releasedBy } from '../drivers/volumes-in-use.ts';
 import { type AttachmentPlan, type AttachmentWorld, planAttachments } from './plan.ts';
-import { savedWaitMs, saveIntervalMs, waitAnnotation, waitToSave } from './saved-waits.ts';
+import { inheritedWaitMs, saveIntervalMs, waitAnnotation, waitToSave } from './saved-waits.ts';
 
 const workers = 8;
 
@@ -76,8 +76,9 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
     const isAttachable = drivers.get(csi.driver)?.spec.attachRequired !== false;
     if (!isAttachable && own.length === 0) return undefined;
     const nowMs = clock.monotonicMs();
+    const inheritedMs = (one: VolumeAttachment) => inheritedWaitMs(one, nodes.get(one.spec.nodeName), clock.nowMs());
     const since = new Map(
-      own.map((one) => [one.spec.nodeName, unwanted.get(name)?.get(one.spec.nodeName) ?? nowMs - savedWaitMs(one)]),
+      own.map((one) => [one.spec.nodeName, unwanted.get(name)?.get(one.spec.nodeName) ?? nowMs - inheritedMs(one)]),
     );
     const plan = await confirmedPlan(volume, {
       pods: isAttachable ? usersOf(volume) : [],

@@ -9,6 +9,7 @@ import { contextFor, ManualClock } from '../../testing/harness.ts';
 import { nodeOf, podOf } from '../../testing/objects.ts';
 import { attachedVolumesController } from './attached-volumes.ts';
 import { volumeAttachmentController } from './controller.ts';
+import { waitAnnotation } from './saved-waits.ts';
 
 const csi = { driver: 'disks.example.com', volumeHandle: 'disk' };
 const attachments = resources.volumeAttachments;
@@ -49,9 +50,9 @@ function seedPod(node: string, phase = 'Running'): void {
   client.seed(resources.pods, { ...pod, spec: { ...pod.spec!, volumes } });
 }
 
-function seedAttachment(): void {
+function seedAttachment(annotations: Record<string, string> = {}): void {
   client.seed<VolumeAttachment>(attachments, {
-    metadata: { name: 'link' },
+    metadata: { name: 'link', annotations },
     spec: { attacher: csi.driver, nodeName: 'a', source: { persistentVolumeName: 'disk' } },
     status: { attached: true },
   });
@@ -85,6 +86,23 @@ it.each<[string, () => void, number, string[]]>([
     expect(nodes()).toEqual(expected);
   },
 );
+
+it.each<[string, 'True' | 'Unknown', number, string[]]>([
+  ['continues a wait that was saved in this outage', 'Unknown', 10, []],
+  ['ignores a wait that was saved before this outage', 'Unknown', 0, ['a']],
+  ['ignores a saved wait of a node that is Ready', 'True', 10, ['a']],
+])('a new leader %s', async (_, ready, minutes, expected) => {
+  const report = (status: string, agoMs: number) => {
+    const conditions = [{ type: 'Ready', status, lastTransitionTime: new Date(clock.nowMs() - agoMs).toISOString() }];
+    client.seed<Node>(resources.nodes, { ...nodeOf('a'), status: { conditions, volumesInUse: [volumeInUse(csi)] } });
+  };
+  seedAttachment({ [waitAnnotation]: '330' });
+  report(ready, minutes * 60_000);
+  await lead();
+  if (ready === 'True') report('Unknown', 0);
+  await pass(2);
+  expect(nodes()).toEqual(expected);
+});
 
 it.each([
   ['ReadWriteOnce', ['a']],
