@@ -13,6 +13,14 @@ const patterns: readonly (readonly [RegExp, string])[] = [
   // The time column of a progress line.
   [/^ +\d+\.\d\d s {2}/g, '  <seconds> s  '],
 ];
+/** The released formats of the varying columns that do not hold a whole number. */
+const columnFormats: Readonly<Record<string, RegExp>> = {
+  AGE: /^(\d+[smhdy]){1,2}$/,
+  SIZE: /^\d+\.\d MiB$/,
+  'UNTIL (UTC)': /^\d{4}-\d\d-\d\d \d\d:\d\d$/,
+  VERSION: /^v\d+\.\d+\.\d+\S*$/,
+};
+const wholeNumber = /^\d+$/;
 /** A command prints such a line only if a step is slow. */
 const interimProgress = /^ +\d+\.\d\d s {2}\.{3} /;
 
@@ -52,15 +60,20 @@ function mask(line: string, varying: Varying, literals: Literals): string {
   return masked;
 }
 
-/** Masks the cells that begin where a varying column's heading begins. A table ends at an empty line. */
+/**
+ * Masks the cells that begin where a varying column's heading begins, if they have the column's released format. A
+ * table ends at an empty line.
+ */
 function maskColumns(lines: readonly string[], varying: Varying): string[] {
   const cell = /\S+( \S+)*/g;
-  let starts: number[] = [];
+  const formatAt = new Map<number, RegExp>();
   return lines.map((line) => {
-    if (line === '') starts = [];
+    if (line === '') formatAt.clear();
     if (!/^[A-Z][A-Z0-9 ()/-]* {2}[A-Z][A-Z0-9 ()/-]*$/.test(line))
-      return line.replace(cell, (text, _, start) => (starts.includes(start) && text !== '-' ? '<varies>' : text));
-    starts = [...line.matchAll(cell)].filter(([heading]) => varying.includes(heading)).map(({ index }) => index);
+      return line.replace(cell, (text, _, start) => (formatAt.get(start)?.test(text) ? '<varies>' : text));
+    formatAt.clear();
+    for (const { 0: heading, index } of line.matchAll(cell))
+      if (varying.includes(heading)) formatAt.set(index, columnFormats[heading] ?? wholeNumber);
     return line;
   });
 }

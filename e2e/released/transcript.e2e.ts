@@ -42,6 +42,18 @@ test('only the named columns of a table are masked', () => {
 });
 
 test.each([
+  ['AGE', '2m3s', '2 minutes'],
+  ['AGE', '5d', '<unknown>'],
+  ['REVISION', '1234', '1,234'],
+  ['PID', '77', 'undefined'],
+  ['SIZE', '1.5 MiB', '1572864'],
+  ['UNTIL (UTC)', '2027-01-02 03:04', 'Jan 2'],
+])('a cell of the column %s is masked only in its released format', (heading, released, changed) => {
+  const row = (cell: string) => textLines(`NAME  ${heading}\nweb   ${cell}\n`, [heading], [])[1];
+  expect([row(released), row(changed)]).toEqual(['web  <varies>', `web  ${changed}`]);
+});
+
+test.each([
   ['certs', 'settled'],
   ['volume list -o json', 'settled'],
   ['certs rotate', 'early'],

@@ -135,7 +135,9 @@ async function pod(session: Session): Promise<void> {
 }
 
 async function status(session: Session): Promise<void> {
-  const table = { until: / leader /, mayGrow: true, varying: ['PID', 'TERM', 'REVISION'] };
+  // On a busy host, every release may warn of the master's disk or clock below the table.
+  const arrange = (lines: string[]) => lines.filter((line) => !line.startsWith('master-1: '));
+  const table = { until: / leader /, arrange, varying: ['PID', 'TERM', 'REVISION'] };
   await session.cli('status', table);
   if (!session.since('21eb6bf')) await session.cli('status -o wide', table);
   await session.cli('status -o json', {
