@@ -35,11 +35,11 @@ const isolate = `hostname "$1" && mount -t tmpfs none /run &&
 
 export const k3sBinary = (): string | undefined => process.env.TRIMAST_K3S_BIN || undefined;
 
-/** @throws if `binary` cannot be run, or is not k3s */
+/** @throws if `binary` cannot be run */
 export function k3sVersion(binary: string): string {
   const { error, status, stdout } = spawnSync(binary, ['--version'], { encoding: 'utf8', timeout: versionLimitMs });
-  if (status === 0 && stdout.includes('k3s')) return /v\d\S+/.exec(stdout)?.[0] ?? 'of unknown version';
-  const reason = error ? `cannot be run (${(error as NodeJS.ErrnoException).code})` : 'prints no version of k3s';
+  if (status === 0) return /v\d\S+/.exec(stdout)?.[0] ?? 'of unknown version';
+  const reason = error ? `cannot be run (${(error as NodeJS.ErrnoException).code})` : 'fails with --version';
   throw new Error(`TRIMAST_K3S_BIN must be the path of a k3s binary, but ${JSON.stringify(binary)} ${reason}`);
 }
 
