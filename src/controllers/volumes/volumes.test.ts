@@ -1,12 +1,12 @@
 /** Runs the binder and the ephemeral volume controller on the in-memory API. */
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Event, Node, PersistentVolume, PersistentVolumeClaim, Pod } from '../../api/generated/types/core-v1.ts';
 import { ApiError } from '../../api/status.ts';
 import { resources } from '../../api/types.ts';
 import { volumeInUse } from '../../api/volume-binding/attachment.ts';
 import { InformerSet } from '../../client/informer-set.ts';
 import { silentLogger } from '../../lib/logger.ts';
-import { type Harness, harness } from '../testing/harness.ts';
+import { type Harness, harness, ManualClock } from '../testing/harness.ts';
 import { volumeBinderController } from './binder/controller.ts';
 import { ephemeralVolumeController } from './ephemeral/controller.ts';
 
@@ -57,31 +57,80 @@ it('binds concurrent claims to distinct volumes, and releases the volume of a de
 
 const readiness = (status: string) => ({ conditions: [{ type: 'Ready', status }] });
 
-it.each([
-  ['a ready node has unmounted it', 'True', { volumesInUse: [] }],
-  ['an unready node has unmounted it', 'False', { volumesInUse: [] }],
-  ['a ready node is lost', 'True', readiness('Unknown')],
-  ['an unready node is lost', 'False', readiness('Unknown')],
-])('releases the volume of a deleted claim only after %s', async (_title, ready, change) => {
-  const csi = { driver: 'disks.example.com', volumeHandle: 'vol' };
+const csi = { driver: 'disks.example.com', volumeHandle: 'vol' };
+const mounting = (ready: string, more: Node = {}): Node => ({
+  metadata: { name: 'a' },
+  status: { ...readiness(ready), volumesInUse: [volumeInUse(csi)] },
+  ...more,
+});
+const changeNode = (change: Node) => () =>
+  h.client.change<Node>(resources.nodes, { name: 'a' }, (one) => void Object.assign(one, change));
+const isReleased = () => phases(volumes()).includes('Released');
+
+/** Deletes the claim of a volume that the node lists, after `meanwhile`, and waits until the binder has reacted. */
+async function deleteMountedClaim(node: Node, meanwhile?: () => void): Promise<void> {
   const { hostPath: _, ...spec } = volume('made').spec!;
   await h.client.create(resources.persistentVolumes, { ...volume('made'), spec: { ...spec, csi } });
   await h.client.create(resources.persistentVolumeClaims, claim('data'));
-  const status = { ...readiness(ready), volumesInUse: [volumeInUse(csi)] };
-  const node: Node = { metadata: { name: 'a' }, status };
   h.client.seed(resources.nodes, node);
   void volumeBinderController(h.context).run();
   await h.client.until(() => phases(volumes())[0] === 'Bound');
-  await h.client.delete(resources.persistentVolumeClaims, key('data'));
-  // Once a second volume is reconciled, the first one has been too.
-  await h.client.create(resources.persistentVolumes, volume('other'));
-  await h.client.until(() => phases(volumes()).includes('Available'));
+  meanwhile?.();
   await h.client.idle();
-  expect(phases(volumes())).toContain('Bound');
-  h.client.change<Node>(resources.nodes, { name: 'a' }, (one) => {
-    one.status = { ...status, ...change };
+  await h.client.delete(resources.persistentVolumeClaims, key('data'));
+  await h.client.idle();
+}
+
+const outOfService = { taints: [{ key: 'node.kubernetes.io/out-of-service', effect: 'NoExecute' }] };
+
+it.each<[string, string, Node]>([
+  ['a ready node has unmounted it', 'True', { status: readiness('True') }],
+  ['an unready node has unmounted it', 'False', { status: readiness('False') }],
+  ['a ready node is lost', 'True', { status: mounting('Unknown').status }],
+  ['an unready node is lost', 'False', { status: mounting('Unknown').status }],
+  ['an unready node is out of service', 'False', { spec: outOfService }],
+])('releases the volume of a deleted claim only after %s', async (_title, ready, change) => {
+  await deleteMountedClaim(mounting(ready));
+  expect(isReleased()).toBe(false);
+  await h.client.until(() => h.client.all<Event>(resources.events).some(({ reason }) => reason === 'VolumeInUse'));
+  changeNode(change)();
+  await h.client.until(isReleased);
+});
+
+describe('a volume that a deleted Node listed', () => {
+  let clock: ManualClock;
+  beforeEach(() => {
+    h.stop();
+    clock = new ManualClock();
+    h = harness(clock);
   });
-  await h.client.until(() => phases(volumes()).includes('Released'));
+  const deleteNode = () => h.client.remove(resources.nodes, { name: 'a' });
+
+  it.each([false, true])('is released after six minutes (registered again without it: %s)', async (isBack) => {
+    await deleteMountedClaim(mounting('True'), () => {
+      deleteNode();
+      if (isBack) h.client.seed(resources.nodes, mounting('True', { status: readiness('True') }));
+    });
+    clock.advance(359_000);
+    await h.client.idle();
+    expect(isReleased()).toBe(false);
+    clock.advance(1_000);
+    await h.client.until(isReleased);
+  });
+
+  it('is released as soon as the agent has listed it again and unmounted it', async () => {
+    await deleteMountedClaim(mounting('True'), deleteNode);
+    h.client.seed(resources.nodes, mounting('True'));
+    await h.client.idle();
+    expect(isReleased()).toBe(false);
+    changeNode({ status: readiness('True') })();
+    await h.client.until(isReleased);
+  });
+
+  it('is released at once if the node was lost', async () => {
+    await deleteMountedClaim(mounting('Unknown'), deleteNode);
+    expect(isReleased()).toBe(true);
+  });
 });
 
 it('the next leader completes a binding that was interrupted between writes', async () => {

@@ -7,6 +7,7 @@ import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.t
 import { attachmentName, volumeInUse } from '../../../api/volume-binding/attachment.ts';
 import { isBeingCleanedUp } from '../../shared/lost-nodes.ts';
 import { isFinished } from '../../shared/pods.ts';
+import { isReady } from '../drivers/volumes-in-use.ts';
 
 /** How long an unready or deleted node may keep a volume that none of its pods needs, as in Kubernetes. */
 export const forceAfterMs = 6 * 60_000;
@@ -76,14 +77,14 @@ function detachWaitMs(volume: PersistentVolume, { metadata, spec }: VolumeAttach
   if (!node) return world.mayStillRun?.(spec.nodeName) ? leftMs : 0;
   if (node.spec?.taints?.some(({ key }) => key === outOfService)) return 0;
   if (node.status?.volumesInUse?.includes(volumeInUse(volume.spec!.csi!))) {
-    const isReady = node.status.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
     // A ready node releases the volume itself, so the timeout forces a detach only from an unready node.
-    return isReady ? forceAfterMs : leftMs;
+    return isReady(node) ? forceAfterMs : leftMs;
   }
-  // A late Hello may have registered the Node again, with an outdated list. `leftMs` limits a wrong clock's effect.
+  // A late Hello may have registered the Node again with an outdated list, which only a ready node's agent corrects.
+  // `leftMs` also limits the effect of a wrong clock.
   const registeredMs = Date.parse(node.metadata?.creationTimestamp ?? '');
   if (Date.parse(metadata?.creationTimestamp ?? '') < registeredMs)
-    return Math.min(leftMs, Math.max(0, registeredMs + relistMs - wallClockMs));
+    return isReady(node) ? Math.min(leftMs, Math.max(0, registeredMs + relistMs - wallClockMs)) : leftMs;
   // The node does not list the volume as in use. It would do so before mounting, so the volume is not mounted.
   return 0;
 }

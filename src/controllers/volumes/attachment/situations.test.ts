@@ -1,5 +1,5 @@
 /** Tests when volumes are attached and detached, including across leader changes. */
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Node } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
 import { resources } from '../../../api/types.ts';
@@ -217,8 +217,7 @@ it('does not attach a volume for a finished, terminating pod of a deleted Node',
 
 it('detaches from a Node that was registered again only after a minute', async () => {
   // As on a real host, the monotonic clock does not count from 1970.
-  const startMs = clock.nowMs();
-  vi.spyOn(clock, 'monotonicMs').mockImplementation(() => clock.nowMs() - startMs);
+  clock.wallOffsetMs = Date.UTC(2026, 0);
   seedAttachment();
   await pass(1);
   const node = nodeOf('a');

@@ -21,9 +21,10 @@ import { gone } from '../../runtime/gone.ts';
 import { PendingWrites } from '../../runtime/pending-writes.ts';
 import { isFinished } from '../../shared/pods.ts';
 import { claimsOf } from '../../storage-protection/plan.ts';
-import { isAlive, releasedBy, volumesInUse } from '../drivers/volumes-in-use.ts';
+import { releasedBy } from '../drivers/volumes-in-use.ts';
 import { planClaim, type Told } from './claim-plan.ts';
 import { GivenVolumes } from './given-volumes.ts';
+import { MountedVolumes } from './mounted-volumes.ts';
 import { planVolume } from './volume-plan.ts';
 
 const workers = 8;
@@ -47,6 +48,7 @@ class Binder {
   readonly #claimWrites: PendingWrites<PersistentVolumeClaim>;
   readonly #volumeWrites: PendingWrites<PersistentVolume>;
   readonly #given: GivenVolumes;
+  readonly #mounted: MountedVolumes;
 
   constructor(context: ControllerContext) {
     this.#client = context.client;
@@ -94,10 +96,11 @@ class Binder {
     ]);
 
     this.#volumeLoop.objects.addIndexer('inUseAs', ({ spec }) => (spec?.csi ? [volumeInUse(spec.csi)] : []));
-    this.#volumeLoop.watches<Node>(resources.nodes, (change) =>
-      releasedBy(change).flatMap((name) => this.#volumeLoop.objects.byIndex('inUseAs', name)),
-    );
-    this.#nodes.addIndexer('volumesInUse', volumesInUse);
+    this.#mounted = new MountedVolumes(this.#nodes, context.clock);
+    this.#volumeLoop.watches<Node>(resources.nodes, (change) => {
+      this.#mounted.observe(change);
+      return releasedBy(change).flatMap((name) => this.#volumeLoop.objects.byIndex('inUseAs', name));
+    });
   }
 
   runs(): Runnable {
@@ -140,17 +143,22 @@ class Binder {
     return { requeueAfterMs: repeatMs };
   }
 
-  async #reconcileVolume(volume: PersistentVolume): Promise<undefined> {
+  async #reconcileVolume(volume: PersistentVolume): Promise<ReconcileResult | undefined> {
     const claim = await this.#claimOf(volume);
     const { csi } = volume.spec ?? {};
-    const isMounted = csi !== undefined && this.#nodes.byIndex('volumesInUse', volumeInUse(csi)).some(isAlive);
-    const plan = planVolume(volume, claim, isMounted);
+    const mount = csi && this.#mounted.find(volumeInUse(csi));
+    if (mount && !claim && volume.spec?.claimRef?.uid && volume.status?.phase === 'Bound') {
+      const message = `the claim is gone, but the volume is not released while node "${mount.node}" may have it mounted`;
+      recordEvent(this.#volumeLoop, volume, { type: 'Normal', reason: 'VolumeInUse', message });
+    }
+    const plan = planVolume(volume, claim, mount !== undefined);
     if (plan.unbound) {
       await gone(this.#client.update(resources.persistentVolumes, plan.unbound));
       return undefined;
     }
     const { phase = volume.status?.phase, event } = plan;
-    if (phase === volume.status?.phase) return undefined;
+    if (phase === volume.status?.phase)
+      return mount?.leftMs === undefined ? undefined : { requeueAfterMs: mount.leftMs };
     if (event) recordEvent(this.#volumeLoop, volume, event);
     const { reason: _, message: __, ...status } = volume.status ?? {};
     await this.#volumeLoop.writeStatus(volume, { ...status, phase, ...(event && { message: event.message }) });

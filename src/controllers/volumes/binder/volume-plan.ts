@@ -16,7 +16,7 @@ export interface VolumePlan {
 
 /**
  * Plans a volume's phase. `claim` is the claim whose UID the volume names, or undefined if there is none. `isMounted`
- * means that a ready node still uses the volume. Deletion of the data may start once a volume is Released, so a mounted
+ * means that a node may still use the volume. Deletion of the data may start once a volume is Released, so a mounted
  * volume whose claim is gone is not released yet.
  */
 export function planVolume(

@@ -3,6 +3,7 @@
  */
 import type { Node } from '../../../api/generated/types/core-v1.ts';
 import type { Change } from '../../runtime/control-loop.ts';
+import { wasLost } from '../../shared/lost-nodes.ts';
 
 export function volumesInUse(node: Node | undefined): readonly string[] {
   return node?.status?.volumesInUse ?? [];
@@ -10,20 +11,13 @@ export function volumesInUse(node: Node | undefined): readonly string[] {
 
 /** Returns the volumes that the node has stopped listing, or all if it was deleted or became unready or lost. */
 export function releasedBy({ object, old, isGone }: Change<Node>): readonly string[] {
-  if (isGone || (old && readiness(old) !== readiness(object) && !isReady(object))) return volumesInUse(object);
+  if (isGone) return volumesInUse(object);
+  if (old && ((isReady(old) && !isReady(object)) || (!wasLost(old) && wasLost(object))))
+    return [...new Set([...volumesInUse(old), ...volumesInUse(object)])];
   const now = new Set(volumesInUse(object));
   return volumesInUse(old).filter((name) => !now.has(name));
 }
 
-export function isReady(node: Node): boolean {
-  return readiness(node) === 'True';
-}
-
-/** Whether the node has not been marked lost. One that reports itself as not ready still has its volumes mounted. */
-export function isAlive(node: Node): boolean {
-  return readiness(node) !== 'Unknown';
-}
-
-function readiness({ status }: Node): string | undefined {
-  return status?.conditions?.find(({ type }) => type === 'Ready')?.status;
+export function isReady({ status }: Node): boolean {
+  return status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True') === true;
 }
