@@ -1,9 +1,16 @@
 import { expect, test } from 'vitest';
 import { ownNode, sameOwnNode } from './own-node.ts';
 
-test('an agent is told when the volumesInUse of its Node change, but not its conditions', () => {
+test('an agent is told when the volumesInUse of its Node change', () => {
   const node = { status: { volumesInUse: ['a'] } };
   expect(ownNode(node).status).toEqual(node.status);
   expect(sameOwnNode(node, { status: {} })).toBe(false);
-  expect(sameOwnNode(node, { status: { ...node.status, conditions: [{ type: 'Ready', status: 'True' }] } })).toBe(true);
+});
+
+test("an agent is told when its Node's readiness changes, but not of heartbeat times or other conditions", () => {
+  const nodeWith = (...conditions: object[]) => ({ status: { conditions } });
+  const ready = { type: 'Ready', status: 'True' };
+  expect(sameOwnNode(nodeWith(ready), nodeWith({ ...ready, status: 'False' }))).toBe(false);
+  const pressure = { type: 'DiskPressure', status: 'True' };
+  expect(sameOwnNode(nodeWith(ready), nodeWith(pressure, { ...ready, lastHeartbeatTime: 'later' }))).toBe(true);
 });

@@ -1,18 +1,23 @@
 /**
- * Reduces a Node to what its own agent receives: pod CIDRs, labels, taints, addresses and the volumes in use. The
- * network stream carries the other nodes. Pure.
+ * Reduces a Node to what its own agent receives: pod CIDRs, labels, taints, addresses, readiness and the volumes in
+ * use. The network stream carries the other nodes. Pure.
  */
 import type { Node } from '../api/generated/types/core-v1.ts';
 
 export function ownNode({ metadata, spec, status }: Node): Node {
   const { name, uid, resourceVersion, labels } = metadata ?? {};
   const { podCIDR, podCIDRs, taints } = spec ?? {};
+  const ready = status?.conditions?.find(({ type }) => type === 'Ready');
   return {
     apiVersion: 'v1',
     kind: 'Node',
     metadata: { name, uid, resourceVersion, labels },
     spec: { podCIDR, podCIDRs, taints },
-    status: { addresses: status?.addresses, ...(status?.volumesInUse && { volumesInUse: status.volumesInUse }) },
+    status: {
+      addresses: status?.addresses,
+      ...(ready && { conditions: [{ type: ready.type, status: ready.status }] }),
+      ...(status?.volumesInUse && { volumesInUse: status.volumesInUse }),
+    },
   };
 }
 

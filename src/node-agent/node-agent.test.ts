@@ -282,14 +282,13 @@ it("reports its volumes again when the Node's stored volumesInUse was overwritte
   expect(reports().at(-1)!.object).toMatchObject({ volumesInUse });
 });
 
-it('reports its status again when the Node is newly tainted as not ready', async () => {
+it('reports its status again when the Node is stored as not ready', async () => {
   await start(new FakeRuntime(Date.now));
   const reports = () => master.updates.filter(({ kind }) => kind === StatusUpdate_Kind.NODE_STATUS);
   master.set(testPod());
   await master.until(() => phase('web') === 'Running');
   const before = reports().length;
-  const taints = [{ key: 'node.kubernetes.io/not-ready', effect: 'NoSchedule' }];
-  master.set({ ...node, spec: { ...node.spec, taints } } as typeof node);
+  master.set({ ...node, status: { conditions: [{ type: 'Ready', status: 'False' }] } } as typeof node);
   await master.until(() => reports().length > before);
   expect((reports().at(-1)!.object as NodeStatus).conditions).toContainEqual(
     expect.objectContaining({ type: 'Ready', status: 'True' }),

@@ -54,6 +54,7 @@ import {
   nodeStatus,
   sameNodeStatus,
 } from './node/node-object.ts';
+import { contradicts } from './node/stored-status.ts';
 import { createNodePages, sampledPods } from './node-pages.ts';
 import type { NodeFacts, WorkerContext } from './pod/context.ts';
 import { createPodLookup } from './pod/lookup.ts';
@@ -245,8 +246,6 @@ class RunningNode implements NodeAgent {
   #runtimeHandlers: readonly RuntimeHandler[] = [];
   #hasGroupsPolicy: boolean | undefined;
   #reportedAtMs = 0;
-  /** Whether the Node had the not-ready taint when last seen. A new Node starts with it. */
-  #isTainted = true;
   #volumesInUse: readonly string[];
   #balancerPorts: PortReport | undefined;
   #deviceAmounts: string | undefined;
@@ -659,12 +658,7 @@ class RunningNode implements NodeAgent {
     const node = this.#wanted.get('nodes', '', this.#options.identity.name) as Node | undefined;
     const [podCidr] = podRanges(node);
     if (podCidr !== undefined) this.#options.onPodCidr?.(podCidr);
-    // A late Hello can mark the node as not ready or list a released volume, and a master of release 0.2.0 can erase
-    // a volume in use. The status is then reported again.
-    const wasTainted = this.#isTainted;
-    this.#isTainted = node?.spec?.taints?.some(({ key }) => key === 'node.kubernetes.io/not-ready') === true;
-    if ((this.#isTainted && !wasTainted) || String(node?.status?.volumesInUse ?? []) !== String(this.#volumesInUse))
-      this.#reportedAtMs = Number.NEGATIVE_INFINITY;
+    if (contradicts(node?.status, this.#status)) this.#reportedAtMs = Number.NEGATIVE_INFINITY;
     this.#checkHealthIn(0);
   }
 
