@@ -305,9 +305,12 @@ it('adds the volumes of a Hello to the Node, and writes nothing for a Hello that
   expect(updates).toEqual([]);
 });
 
-it('does not annotate a Node that lists no volumes', async () => {
-  await reportVolumes(await session(await master()));
-  expect((await api.client.get<Node>(resources.nodes, { name: 'n1' })).metadata?.annotations).toBeUndefined();
+it('marks a new Node until the first report, and leaves no annotation on a Node without volumes', async () => {
+  const annotations = async () => (await api.client.get<Node>(resources.nodes, { name: 'n1' })).metadata?.annotations;
+  const agent = await session(await master());
+  expect(await annotations()).toEqual({ 'volume.trimast.io/awaiting-report': 'true' });
+  await reportVolumes(agent);
+  expect(await annotations()).toBeUndefined();
 });
 
 it.each([false, true])('keeps the fence when a user puts back a saved Node (annotated: %s)', async (isAnnotated) => {

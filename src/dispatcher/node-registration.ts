@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { status as grpcStatus } from '@grpc/grpc-js';
 import type { Node, NodeStatus } from '../api/generated/types/core-v1.ts';
 import { providedAddressAnnotation } from '../api/kinds/node/of-cloud.ts';
+import { awaitingReportAnnotation, awaitsReport } from '../api/kinds/node/reporting-session.ts';
 import { isReason } from '../api/status.ts';
 import { resources } from '../api/types.ts';
 import type { ApiClient } from '../client/types.ts';
@@ -60,7 +61,8 @@ export async function reportNodeStatus(
   const isAdmitted = await retry(options, async () => {
     const current = await client.get<Node>(resources.nodes, { name });
     if (fence && !fence.admits(current)) return false;
-    await writeStatus(client, fence && reported.volumesInUse?.length ? fence.claim(current) : current, reported);
+    const claimed = fence && reported.volumesInUse?.length ? fence.claim(current) : current;
+    await writeStatus(client, markReported(claimed), reported);
     return true;
   });
   if (!isAdmitted)
@@ -110,6 +112,12 @@ function keepingVolumes(current: Node, reported: NodeStatus): NodeStatus {
   return volumesInUse.length > 0 ? { ...reported, volumesInUse } : reported;
 }
 
+function markReported(node: Node): Node {
+  if (!awaitsReport(node)) return node;
+  const { [awaitingReportAnnotation]: _, ...annotations } = node.metadata!.annotations!;
+  return { ...node, metadata: { ...node.metadata, annotations } };
+}
+
 async function find(client: ApiClient, name: string): Promise<Node | undefined> {
   try {
     return await client.get<Node>(resources.nodes, { name });
@@ -125,7 +133,7 @@ async function create(client: ApiClient, name: string, hello: Node): Promise<Nod
   const node: Node = {
     apiVersion: 'v1',
     kind: 'Node',
-    metadata: { name, labels, annotations },
+    metadata: { name, labels, annotations: { ...annotations, [awaitingReportAnnotation]: 'true' } },
     spec: hello.spec ?? {},
     // A deleted Node may return with mounted volumes, which would be detached if it did not list them from the start.
     ...(volumesInUse && { status: { volumesInUse } }),

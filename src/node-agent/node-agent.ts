@@ -54,7 +54,7 @@ import {
   nodeStatus,
   sameNodeStatus,
 } from './node/node-object.ts';
-import { contradicts } from './node/stored-status.ts';
+import { StatusCorrections } from './node/stored-status.ts';
 import { createNodePages, sampledPods } from './node-pages.ts';
 import type { NodeFacts, WorkerContext } from './pod/context.ts';
 import { createPodLookup } from './pod/lookup.ts';
@@ -246,6 +246,7 @@ class RunningNode implements NodeAgent {
   #runtimeHandlers: readonly RuntimeHandler[] = [];
   #hasGroupsPolicy: boolean | undefined;
   #reportedAtMs = 0;
+  readonly #corrections: StatusCorrections;
   #volumesInUse: readonly string[];
   #balancerPorts: PortReport | undefined;
   #deviceAmounts: string | undefined;
@@ -257,6 +258,7 @@ class RunningNode implements NodeAgent {
   constructor(options: NodeAgentOptions) {
     this.#options = options;
     this.#volumesInUse = options.volumesInUse ?? [];
+    this.#corrections = new StatusCorrections(options.clock, options.logger);
     const { runtime, storage, clock, logger, identity, facts } = options;
     const events = new EventRecorder(identity.name, (event) => this.#session?.sendEvent(event));
     this.#events = events;
@@ -658,7 +660,7 @@ class RunningNode implements NodeAgent {
     const node = this.#wanted.get('nodes', '', this.#options.identity.name) as Node | undefined;
     const [podCidr] = podRanges(node);
     if (podCidr !== undefined) this.#options.onPodCidr?.(podCidr);
-    if (contradicts(node?.status, this.#status)) this.#reportedAtMs = Number.NEGATIVE_INFINITY;
+    this.#corrections.observe(node, this.#status);
     this.#checkHealthIn(0);
   }
 
@@ -683,7 +685,7 @@ class RunningNode implements NodeAgent {
     };
     const status = nodeStatus(this.#identity(), now, this.#status, nowMs);
     const changed = !sameNodeStatus(status, this.#status);
-    if (changed || nowMs - this.#reportedAtMs >= STATUS_REPEAT_MS) {
+    if (this.#corrections.take() || changed || nowMs - this.#reportedAtMs >= STATUS_REPEAT_MS) {
       this.#status = status;
       this.#reportedAtMs = nowMs;
       this.#session?.sendNodeStatus(status);

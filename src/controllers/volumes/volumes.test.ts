@@ -65,6 +65,7 @@ const mounting = (ready: string, more: Node = {}): Node => ({
 });
 const changeNode = (change: Node) => () =>
   h.client.change<Node>(resources.nodes, { name: 'a' }, (one) => void Object.assign(one, change));
+const inUseEvents = () => h.client.all<Event>(resources.events).filter(({ reason }) => reason === 'VolumeInUse');
 const isReleased = () => phases(volumes()).includes('Released');
 
 /** Deletes the claim of a volume that the node lists, after `meanwhile`, and waits until the binder has reacted. */
@@ -77,6 +78,7 @@ async function deleteMountedClaim(node: Node, meanwhile?: () => void): Promise<v
   await h.client.until(() => phases(volumes())[0] === 'Bound');
   meanwhile?.();
   await h.client.idle();
+  expect(inUseEvents()).toEqual([]);
   await h.client.delete(resources.persistentVolumeClaims, key('data'));
   await h.client.idle();
 }
@@ -92,7 +94,7 @@ it.each<[string, string, Node]>([
 ])('releases the volume of a deleted claim only after %s', async (_title, ready, change) => {
   await deleteMountedClaim(mounting(ready));
   expect(isReleased()).toBe(false);
-  await h.client.until(() => h.client.all<Event>(resources.events).some(({ reason }) => reason === 'VolumeInUse'));
+  await h.client.until(() => inUseEvents().length > 0);
   changeNode(change)();
   await h.client.until(isReleased);
 });
@@ -124,6 +126,14 @@ describe('a volume that a deleted Node listed', () => {
     await h.client.idle();
     expect(isReleased()).toBe(false);
     changeNode({ status: readiness('True') })();
+    await h.client.until(isReleased);
+  });
+
+  it('is released six minutes after the Node, if its claim was deleted first', async () => {
+    await deleteMountedClaim(mounting('True'));
+    deleteNode();
+    await h.client.idle();
+    clock.advance(360_000);
     await h.client.until(isReleased);
   });
 

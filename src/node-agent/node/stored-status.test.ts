@@ -1,5 +1,7 @@
-import { expect, it } from 'vitest';
-import { contradicts } from './stored-status.ts';
+import { expect, it, vi } from 'vitest';
+import { ManualClock } from '../../lib/clock.ts';
+import { silentLogger } from '../../lib/logger.ts';
+import { contradicts, StatusCorrections } from './stored-status.ts';
 
 const ready = (status: string) => ({ conditions: [{ type: 'Ready', status }] });
 
@@ -14,4 +16,27 @@ it.each([
   [{ volumesInUse: ['a'] }, { volumesInUse: ['a'] }, false],
 ])('stored %j contradicts reported %j: %s', (stored, reported, expected) => {
   expect(contradicts(stored, reported)).toBe(expected);
+});
+
+it('corrects a status that is overwritten again and again every five seconds, and warns', () => {
+  const clock = new ManualClock();
+  const warn = vi.fn();
+  const corrections = new StatusCorrections(clock, Object.assign(Object.create(silentLogger), { warn }));
+  let sent = 0;
+  for (let second = 0; second < 50; second++) {
+    corrections.observe({ status: ready('False') }, ready('True'));
+    if (corrections.take()) sent++;
+    clock.advance(1_000);
+  }
+  expect(sent).toBe(10);
+  expect(warn).toHaveBeenCalledOnce();
+});
+
+it('reports once when the Node was registered again', () => {
+  const corrections = new StatusCorrections(new ManualClock(), silentLogger);
+  const takeAfter = (uid?: string) => {
+    corrections.observe(uid === undefined ? undefined : { metadata: { uid } }, {});
+    return corrections.take();
+  };
+  expect(['a', 'a', undefined, 'b', 'b'].map(takeAfter)).toEqual([false, false, false, true, false]);
 });

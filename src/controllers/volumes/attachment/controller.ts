@@ -6,6 +6,7 @@
 
 import type { Node, PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { CSIDriver, VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
+import { awaitsReport } from '../../../api/kinds/node/reporting-session.ts';
 import { isReason } from '../../../api/status.ts';
 import { resources } from '../../../api/types.ts';
 import { volumeInUse } from '../../../api/volume-binding/attachment.ts';
@@ -56,7 +57,7 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
   const deletedLost = new DeletedLostNodes(clock);
   const nodes = loop.watches<Node>(resources.nodes, (change) => {
     const { object, old, isGone } = change;
-    if (old && !isGone && old.metadata?.uid === object.metadata?.uid)
+    if (old && !isGone && old.metadata?.uid === object.metadata?.uid && awaitsReport(old) === awaitsReport(object))
       return releasedBy(change).flatMap((name) => loop.objects.byIndex('inUseAs', name));
     deletedLost.observe(object, isGone);
     return attachments.byIndex('node', object.metadata!.name!).map(({ spec }) => spec.source.persistentVolumeName);
@@ -86,7 +87,6 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
       node: (node) => nodes.get(node),
       mayStillRun: (node) => !deletedLost.has(node),
       nowMs,
-      wallClockMs: clock.nowMs(),
       unwantedSinceMs: (node) => since.get(node),
     });
     if (plan.unwanted.length > 0) unwanted.set(name, new Map(plan.unwanted.map((node) => [node, since.get(node)!])));
@@ -124,7 +124,7 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
     const { name = '', uid } = attachment.metadata!;
     const node = nodes.get(attachment.spec.nodeName);
     const sinceMs = !node || !isReady(node) ? unwanted.get(volume)?.get(attachment.spec.nodeName) : undefined;
-    const value = waitToSave(attachment, sinceMs === undefined ? undefined : nowMs - sinceMs);
+    const value = waitToSave(attachment, sinceMs === undefined ? undefined : nowMs - sinceMs, clock.nowMs());
     if (value === undefined || isDeleting(attachment)) return;
     const patch = { metadata: { uid, annotations: { [waitAnnotation]: value } } };
     try {

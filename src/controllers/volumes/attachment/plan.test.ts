@@ -47,20 +47,6 @@ it('attaches a ReadWriteMany volume to every node with an unfinished pod, and a 
   expect(outcome(volume('ReadWriteOnce'), { pods: [pod('a')], attachments: [attachment('a')] })).toBe('');
 });
 
-it('waits for the agent to list the volume on a Node that was registered again', () => {
-  const at = (agoMs: number) => ({ creationTimestamp: new Date(1e9 - agoMs).toISOString() });
-  const left = (attachedAgoMs: number, registeredAgoMs: number, isReady = true) =>
-    outcome(volume(), {
-      attachments: [{ ...attachment('a'), metadata: at(attachedAgoMs) }],
-      node: () => node({ metadata: at(registeredAgoMs) }, isReady),
-    });
-  expect(left(100_000, 10_000)).toBe('again in 50 s');
-  expect(left(100_000, 60_000)).toBe('detach a');
-  expect(left(100_000, -3_600_000)).toBe('again in 360 s');
-  expect(left(100_000, 60_000, false)).toBe('again in 360 s');
-  expect(left(5_000, 10_000)).toBe('detach a');
-});
-
 it('waits for a node to release the volume, unless the node is deleted, out of service or unready for too long', () => {
   const left = (world: Partial<AttachmentWorld>) => outcome(volume(), { attachments: [attachment('a')], ...world });
   expect(left({})).toBe('detach a');

@@ -4,6 +4,7 @@
  */
 import type { Node, PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
+import { awaitsReport } from '../../../api/kinds/node/reporting-session.ts';
 import { attachmentName, volumeInUse } from '../../../api/volume-binding/attachment.ts';
 import { isBeingCleanedUp } from '../../shared/lost-nodes.ts';
 import { isFinished } from '../../shared/pods.ts';
@@ -11,8 +12,6 @@ import { isReady } from '../drivers/volumes-in-use.ts';
 
 /** How long an unready or deleted node may keep a volume that none of its pods needs, as in Kubernetes. */
 export const forceAfterMs = 6 * 60_000;
-/** How long the agent of a Node that was registered again gets to list the volumes that were attached earlier. */
-const relistMs = 60_000;
 const outOfService = 'node.kubernetes.io/out-of-service';
 
 export interface AttachmentWorld {
@@ -23,10 +22,7 @@ export interface AttachmentWorld {
   readonly node: (name: string) => Node | undefined;
   /** Whether the machine of a deleted Node may still run, and so may have the volume mounted. Default false. */
   readonly mayStillRun?: (node: string) => boolean;
-  /** The time on the same clock as `unwantedSinceMs`, usually a monotonic one. */
   readonly nowMs: number;
-  /** The time on the clock of the objects' timestamps. Default `nowMs`. */
-  readonly wallClockMs?: number;
   /** Returns since when no pod on the node has needed the volume. Undefined means since now. */
   readonly unwantedSinceMs: (node: string) => number | undefined;
 }
@@ -69,9 +65,9 @@ export function planAttachments(volume: PersistentVolume, world: AttachmentWorld
 }
 
 /** Returns how long to wait before detaching, or 0 if the volume may be detached now. */
-function detachWaitMs(volume: PersistentVolume, { metadata, spec }: VolumeAttachment, world: AttachmentWorld): number {
+function detachWaitMs(volume: PersistentVolume, { spec }: VolumeAttachment, world: AttachmentWorld): number {
   const node = world.node(spec.nodeName);
-  const { nowMs, wallClockMs = nowMs } = world;
+  const { nowMs } = world;
   const leftMs = Math.max(0, (world.unwantedSinceMs(spec.nodeName) ?? nowMs) + forceAfterMs - nowMs);
   // Without a Node, the agent cannot report that it has unmounted the volume.
   if (!node) return world.mayStillRun?.(spec.nodeName) ? leftMs : 0;
@@ -80,11 +76,8 @@ function detachWaitMs(volume: PersistentVolume, { metadata, spec }: VolumeAttach
     // A ready node releases the volume itself, so the timeout forces a detach only from an unready node.
     return isReady(node) ? forceAfterMs : leftMs;
   }
-  // A late Hello may have registered the Node again with an outdated list, which only a ready node's agent corrects.
-  // `leftMs` also limits the effect of a wrong clock.
-  const registeredMs = Date.parse(node.metadata?.creationTimestamp ?? '');
-  if (Date.parse(metadata?.creationTimestamp ?? '') < registeredMs)
-    return isReady(node) ? Math.min(leftMs, Math.max(0, registeredMs + relistMs - wallClockMs)) : leftMs;
+  // A late Hello may have registered a deleted Node again, with an outdated list.
+  if (awaitsReport(node)) return leftMs;
   // The node does not list the volume as in use. It would do so before mounting, so the volume is not mounted.
   return 0;
 }

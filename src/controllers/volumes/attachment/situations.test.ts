@@ -2,6 +2,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Node } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
+import { awaitingReportAnnotation } from '../../../api/kinds/node/reporting-session.ts';
 import { resources } from '../../../api/types.ts';
 import { volumeInUse } from '../../../api/volume-binding/attachment.ts';
 import { FakeApiClient } from '../../../client/testing/fake-api-client.ts';
@@ -96,7 +97,7 @@ it.each<[string, 'True' | 'Unknown', number, string[]]>([
     const conditions = [{ type: 'Ready', status, lastTransitionTime: new Date(clock.nowMs() - agoMs).toISOString() }];
     client.seed<Node>(resources.nodes, { ...nodeOf('a'), status: { conditions, volumesInUse: [volumeInUse(csi)] } });
   };
-  seedAttachment({ [waitAnnotation]: '330' });
+  seedAttachment({ [waitAnnotation]: `330@${new Date(clock.nowMs()).toISOString()}` });
   report(ready, minutes * 60_000);
   await lead();
   if (ready === 'True') report('Unknown', 0);
@@ -215,17 +216,35 @@ it('does not attach a volume for a finished, terminating pod of a deleted Node',
   expect(nodes()).toEqual([]);
 });
 
-it('detaches from a Node that was registered again only after a minute', async () => {
-  // As on a real host, the monotonic clock does not count from 1970.
-  clock.wallOffsetMs = Date.UTC(2026, 0);
+it.each([true, false])('detaches from a new Node after its first report, or else the timeout (%s)', async (reports) => {
   seedAttachment();
-  await pass(1);
   const node = nodeOf('a');
-  const creationTimestamp = new Date(clock.nowMs()).toISOString();
-  client.seed(resources.nodes, { ...node, metadata: { ...node.metadata, creationTimestamp } });
+  const annotations = { [awaitingReportAnnotation]: 'true' };
+  client.seed(resources.nodes, { ...node, metadata: { ...node.metadata, annotations } });
   await lead();
-  await pass(0.75);
+  await pass(5);
   expect(nodes()).toEqual(['a']);
-  await pass(0.5);
+  if (reports) client.change<Node>(resources.nodes, { name: 'a' }, (one) => void delete one.metadata!.annotations);
+  await (reports ? client.idle(5) : pass(1.25));
+  expect(nodes()).toEqual([]);
+});
+
+it('ignores an old saved wait of a deleted Node', async () => {
+  clock.wallOffsetMs = Date.UTC(2026, 0);
+  seedAttachment({ [waitAnnotation]: `330@${new Date(clock.nowMs() - 3_600_000).toISOString()}` });
+  await lead();
+  await pass(5);
+  expect(nodes()).toEqual(['a']);
+});
+
+it('detaches a long unwanted volume as soon as its node becomes unready', async () => {
+  seedAttachment();
+  mountOn('True');
+  await lead();
+  await pass(7);
+  client.change<Node>(resources.nodes, { name: 'a' }, (one) => {
+    one.status!.conditions = [{ type: 'Ready', status: 'False' }];
+  });
+  await client.idle(5);
   expect(nodes()).toEqual([]);
 });

@@ -30,7 +30,7 @@ import { planVolume } from './volume-plan.ts';
 const workers = 8;
 /** The event source, as in a stock cluster. */
 const component = 'persistentvolume-controller';
-/** A pending claim's event is repeated at this interval, because events expire after an hour. */
+/** The event of a waiting claim or volume is repeated at this interval, because events expire after an hour. */
 const repeatMs = 15 * 60_000;
 
 export function volumeBinderController(context: ControllerContext): Runnable {
@@ -147,7 +147,8 @@ class Binder {
     const claim = await this.#claimOf(volume);
     const { csi } = volume.spec ?? {};
     const mount = csi && this.#mounted.find(volumeInUse(csi));
-    if (mount && !claim && volume.spec?.claimRef?.uid && volume.status?.phase === 'Bound') {
+    const isWaiting = mount && !claim && volume.spec?.claimRef?.uid;
+    if (isWaiting && volume.status?.phase === 'Bound') {
       const message = `the claim is gone, but the volume is not released while node "${mount.node}" may have it mounted`;
       recordEvent(this.#volumeLoop, volume, { type: 'Normal', reason: 'VolumeInUse', message });
     }
@@ -157,8 +158,7 @@ class Binder {
       return undefined;
     }
     const { phase = volume.status?.phase, event } = plan;
-    if (phase === volume.status?.phase)
-      return mount?.leftMs === undefined ? undefined : { requeueAfterMs: mount.leftMs };
+    if (phase === volume.status?.phase) return isWaiting ? { requeueAfterMs: mount.leftMs ?? repeatMs } : undefined;
     if (event) recordEvent(this.#volumeLoop, volume, event);
     const { reason: _, message: __, ...status } = volume.status ?? {};
     await this.#volumeLoop.writeStatus(volume, { ...status, phase, ...(event && { message: event.message }) });

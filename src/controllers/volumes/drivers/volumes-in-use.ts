@@ -13,7 +13,7 @@ export function volumesInUse(node: Node | undefined): readonly string[] {
 export function releasedBy({ object, old, isGone }: Change<Node>): readonly string[] {
   if (isGone) return volumesInUse(object);
   if (old && ((isReady(old) && !isReady(object)) || (!wasLost(old) && wasLost(object))))
-    return [...new Set([...volumesInUse(old), ...volumesInUse(object)])];
+    return [...volumesInUse(old), ...volumesInUse(object)];
   const now = new Set(volumesInUse(object));
   return volumesInUse(old).filter((name) => !now.has(name));
 }
