@@ -44,3 +44,7 @@ test("a trial, --backup-to, a master's directory and a failed snapshot stay stri
   vi.mocked(withSnapshot).mockRejectedValue(new Error('no quorum'));
   await expect(backUpFirst(remote, {})).rejects.toThrow(failed);
 });
+
+test('an empty --backup-to is refused instead of meaning the working directory', async () => {
+  await expect(backUpFirst(remote, { backupTo: '' })).rejects.toThrow('--backup-to is empty');
+});

@@ -22,6 +22,8 @@ export async function backUpFirst(
   reached: ReachedCluster,
   { backupTo, trial }: { readonly backupTo?: string; readonly trial?: boolean },
 ): Promise<void> {
+  if (backupTo === '')
+    throw new CliError('nothing was restarted, because --backup-to is empty. Name a directory or bucket');
   const to = backupTo ?? defaultPlace(reached);
   const isOptional = reached.kind === 'kubeconfig' && backupTo === undefined && !trial;
   note(`Taking a backup in ${to}...`);
