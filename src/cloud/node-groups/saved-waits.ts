@@ -12,15 +12,15 @@ const annotations = {
 } as const;
 const saveIntervalMs = 60_000;
 /**
- * A new leader observes an underutilized node for at least this long before removing it, unless the configured idle
- * time is shorter.
+ * A new leader observes a node for at least this long before it removes it or gives up its drain, unless the configured
+ * idle time is shorter.
  */
 const confirmMs = 60_000;
 
 type Wait = keyof typeof annotations;
 
 /** Returns the saved duration. A missing or unreadable annotation counts as zero, which only prolongs the wait. */
-export function savedWaitMs({ metadata }: Node, wait: Wait): number {
+function savedWaitMs({ metadata }: Node, wait: Wait): number {
   const waitedMs = Number(metadata?.annotations?.[annotations[wait]]) * 1000;
   return Number.isFinite(waitedMs) && waitedMs > 0 ? waitedMs : 0;
 }
@@ -35,6 +35,14 @@ export function resumedIdleMs(node: Node, pods: readonly Pod[], idleMs: number, 
     ({ metadata, status }) => nowMs - (Date.parse(status?.startTime ?? metadata?.creationTimestamp ?? '') || 0),
   );
   return Math.max(0, Math.min(savedWaitMs(node, 'idle'), idleMs - confirmMs, ...agesMs));
+}
+
+/**
+ * Returns the stall from which a new leader continues a drain. The saved time may be that of an earlier drain, so the
+ * result leaves `confirmMs` to see progress.
+ */
+export function resumedStallMs(node: Node, patienceMs: number): number {
+  return Math.max(0, Math.min(savedWaitMs(node, 'drain'), patienceMs - confirmMs));
 }
 
 /** Returns the annotations to change, where null removes one. `waitedMs` is zero for a timer that is not running. */

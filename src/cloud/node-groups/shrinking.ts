@@ -20,7 +20,7 @@ import type { Surroundings } from './forecast.ts';
 import { isLeaving, isReady, isSilent, joinedOf, reopened } from './machines.ts';
 import { News } from './news.ts';
 import { isEmpty } from './pods.ts';
-import { resumedIdleMs, savedWaitMs, waitsToSave } from './saved-waits.ts';
+import { resumedIdleMs, resumedStallMs, waitsToSave } from './saved-waits.ts';
 
 /**
  * The minimum time between tainting a node and removing it, so that bindings already decided by the scheduler arrive
@@ -126,7 +126,7 @@ export class Shrinking {
       return { sinceMs: nowMs - waitedMs };
     }
     // The node already has the scale-down taint, usually from a previous leader, so its idle time has passed.
-    const stalledMs = this.#isFirstPass ? savedWaitMs(node, 'drain') : 0;
+    const stalledMs = this.#isFirstPass ? resumedStallMs(node, patienceMs) : 0;
     return { sinceMs: Number.NEGATIVE_INFINITY, ...(stalledMs > 0 && { movedAtMs: nowMs - stalledMs }) };
   }
 

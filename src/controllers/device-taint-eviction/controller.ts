@@ -152,7 +152,8 @@ class DeviceTaintEviction implements Runnable {
       return undefined;
     }
     const known = this.#timers.get(key);
-    const timers = known && known.uid === metadata?.uid ? known.timers : new TaintTimers({ metadata });
+    const timers =
+      known && known.uid === metadata?.uid ? known.timers : new TaintTimers({ metadata }, this.#context.clock);
     this.#timers.set(key, { uid: metadata?.uid, timers });
     const isEveryNodeLost =
       this.#nodes.countByIndex('isSilent', 'true') > 0 && this.#nodes.countByIndex('isSilent', 'false') === 0;

@@ -74,7 +74,7 @@ export function nodeLifecycleController(
     component: 'node-controller',
   });
   const liveness = new Liveness(graceMs);
-  const gate = new EvictionGate(liveness);
+  const gate = new EvictionGate(liveness, context.clock);
   /** The last reported pace of each node whose evictions are paused or slowed. */
   const reportedPaces = new Map<string, EvictionPace>();
   const refusals = new FailureBackoff(refusedBaseMs, refusedMaxMs);

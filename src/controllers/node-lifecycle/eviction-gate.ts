@@ -7,6 +7,7 @@
  */
 import type { Node, Taint } from '../../api/generated/types/core-v1.ts';
 import { keyOf } from '../../client/object-cache.ts';
+import type { Clock } from '../../lib/clock.ts';
 import { Disruption, type EvictionPace, zoneOf } from './disruption.ts';
 import type { Liveness } from './liveness.ts';
 import { isHealthTaint, TaintTimers, type TimerMode, timersAnnotation } from './taint-timers.ts';
@@ -31,14 +32,16 @@ interface Tainted {
 
 export class EvictionGate {
   readonly #liveness: Pick<Liveness, 'isEveryNodeLost'>;
+  readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #disruption = new Disruption();
   /** Nodes with a NoExecute taint, or with saved timers that are yet to be removed. */
   readonly #tainted = new Map<string, Tainted>();
   readonly #nextAdmissionMs = new Map<string, number>();
   #isConfirmed = false;
 
-  constructor(liveness: Pick<Liveness, 'isEveryNodeLost'>) {
+  constructor(liveness: Pick<Liveness, 'isEveryNodeLost'>, clock: Pick<Clock, 'nowMs'>) {
     this.#liveness = liveness;
+    this.#clock = clock;
   }
 
   /** Records a node's latest state. `node` is undefined if it was deleted. */
@@ -51,7 +54,7 @@ export class EvictionGate {
     else
       this.#tainted.set(name, {
         node,
-        timers: new TaintTimers(node),
+        timers: new TaintTimers(node, this.#clock),
         isAwaited: false,
         isCounting: false,
         verdict: '',

@@ -1,14 +1,15 @@
 /**
  * Tracks how long each NoExecute taint of one node, or of one ResourceClaim's devices, has been in force while eviction
- * was possible. Pure.
+ * was possible.
  * `timeAdded` is unsuitable: kubectl does not set it, and it also ages while no master runs or every node is lost. The
  * times are saved in an annotation on the node or claim, so that the next leader continues from them:
  *
- *     {"seconds":{"KEY=VALUE@TIME_ADDED":120},"isAdmitted":true}
+ *     {"seconds":{"KEY=VALUE@TIME_ADDED":120},"isAdmitted":true,"savedAt":"2030-01-01T00:00:00.000Z"}
  *
  * A missing or unreadable annotation counts as zero, which only delays evictions.
  */
 import type { Node, Taint } from '../../api/generated/types/core-v1.ts';
+import type { Clock } from '../../lib/clock.ts';
 import { notReadyTaint, unreachableTaint } from './taints.ts';
 
 export const timersAnnotation = 'trimast.io/eviction-timers';
@@ -21,6 +22,11 @@ const maxStepMs = 2_500;
  */
 const minUnsavedMs = 10_000;
 const unsavedShare = 0.05;
+/**
+ * A taint without `timeAdded` may have been removed and added again while no leader kept its timer, as after a
+ * rollback. Its saved time is therefore continued only for this long after the next save was due.
+ */
+const maxOverdueMs = 120_000;
 
 /** `run` counts the time, `hold` keeps what was counted, and `reset` forgets it. Pods are evicted only in `run`. */
 export type TimerMode = 'run' | 'hold' | 'reset';
@@ -39,13 +45,18 @@ export function isHealthTaint({ key }: Taint): boolean {
 export class TaintTimers {
   /** Whether the rate limit of slowed evictions has admitted this node. */
   isAdmitted: boolean;
+  readonly #clock: Pick<Clock, 'nowMs'>;
   #timers = new Map<string, Timer>();
   #inherited: ReadonlyMap<string, number> | undefined;
   #lastStepMs: number | undefined;
 
-  constructor(node: Node) {
+  constructor(node: Node, clock: Pick<Clock, 'nowMs'>) {
     const saved = parse(node);
-    this.#inherited = saved.elapsedMs;
+    const ageMs = Math.abs(clock.nowMs() - saved.atMs);
+    const isSameTaint = ([id, savedMs]: [string, number]) =>
+      !id.endsWith('@') || ageMs < saveStepMs(savedMs) + maxOverdueMs;
+    this.#clock = clock;
+    this.#inherited = new Map([...saved.elapsedMs].filter(isSameTaint));
     this.isAdmitted = saved.isAdmitted;
   }
 
@@ -92,15 +103,24 @@ export class TaintTimers {
     const isOutdated = [...saved.elapsedMs].some(([id, savedMs]) => elapsedMs(id) < savedMs);
     const isBehind = [...this.#timers.keys()].some((id) => {
       const savedMs = saved.elapsedMs.get(id) ?? 0;
-      return elapsedMs(id) - savedMs >= Math.max(minUnsavedMs, unsavedShare * savedMs);
+      return elapsedMs(id) - savedMs >= saveStepMs(savedMs);
     });
     if (!isOutdated && !(isCounting && isBehind) && saved.isAdmitted === this.isAdmitted) return undefined;
     const seconds = [...this.#timers.keys()]
       .map((id) => [id, Math.floor(elapsedMs(id) / 1000)] as const)
       .filter(([, count]) => count > 0);
     if (seconds.length === 0 && !this.isAdmitted) return null;
-    return JSON.stringify({ seconds: Object.fromEntries(seconds), ...(this.isAdmitted && { isAdmitted: true }) });
+    const savedAt = new Date(this.#clock.nowMs()).toISOString();
+    return JSON.stringify({
+      seconds: Object.fromEntries(seconds),
+      ...(this.isAdmitted && { isAdmitted: true }),
+      savedAt,
+    });
   }
+}
+
+function saveStepMs(savedMs: number): number {
+  return Math.max(minUnsavedMs, unsavedShare * savedMs);
 }
 
 function idOf({ key, value = '', timeAdded = '' }: Taint): string {
@@ -113,15 +133,15 @@ function idOf({ key, value = '', timeAdded = '' }: Taint): string {
  */
 const maxSavedSeconds = 10 * 365 * 86_400;
 
-function parse({ metadata }: Node): { elapsedMs: Map<string, number>; isAdmitted: boolean } {
+function parse({ metadata }: Node): { elapsedMs: Map<string, number>; isAdmitted: boolean; atMs: number } {
   try {
-    const { seconds = {}, isAdmitted } = JSON.parse(metadata?.annotations?.[timersAnnotation] ?? '{}');
+    const { seconds = {}, isAdmitted, savedAt } = JSON.parse(metadata?.annotations?.[timersAnnotation] ?? '{}');
     const entries = Object.entries(seconds).flatMap(([id, count]): [string, number][] =>
       typeof count === 'number' && count > 0 && count < maxSavedSeconds ? [[id, count * 1000]] : [],
     );
-    return { elapsedMs: new Map(entries), isAdmitted: isAdmitted === true };
+    return { elapsedMs: new Map(entries), isAdmitted: isAdmitted === true, atMs: Date.parse(savedAt) };
   } catch {
     // Another client wrote an invalid annotation. The next save replaces it.
-    return { elapsedMs: new Map(), isAdmitted: false };
+    return { elapsedMs: new Map(), isAdmitted: false, atMs: Number.NaN };
   }
 }
