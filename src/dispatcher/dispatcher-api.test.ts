@@ -305,12 +305,13 @@ it('adds the volumes of a Hello to the Node, and writes nothing for a Hello that
   expect(updates).toEqual([]);
 });
 
-it('marks a new Node until the first report, and leaves no annotation on a Node without volumes', async () => {
-  const annotations = async () => (await api.client.get<Node>(resources.nodes, { name: 'n1' })).metadata?.annotations;
+it('marks a Node at its first report, and names no session on a Node without volumes', async () => {
+  const metadata = async () => (await api.client.get<Node>(resources.nodes, { name: 'n1' })).metadata!;
   const agent = await session(await master());
-  expect(await annotations()).toEqual({ 'volume.trimast.io/awaiting-report': 'true' });
+  expect((await metadata()).annotations).toBeUndefined();
   await reportVolumes(agent);
-  expect(await annotations()).toBeUndefined();
+  const { annotations, uid } = await metadata();
+  expect(annotations).toEqual({ 'volume.trimast.io/reported-uid': uid });
 });
 
 it.each([false, true])('keeps the fence when a user puts back a saved Node (annotated: %s)', async (isAnnotated) => {

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { status as grpcStatus } from '@grpc/grpc-js';
 import type { Node, NodeStatus } from '../api/generated/types/core-v1.ts';
 import { providedAddressAnnotation } from '../api/kinds/node/of-cloud.ts';
-import { awaitingReportAnnotation, awaitsReport } from '../api/kinds/node/reporting-session.ts';
+import { reportedAnnotation } from '../api/kinds/node/reporting-session.ts';
 import { isReason } from '../api/status.ts';
 import { resources } from '../api/types.ts';
 import type { ApiClient } from '../client/types.ts';
@@ -113,8 +113,7 @@ function keepingVolumes(current: Node, reported: NodeStatus): NodeStatus {
 }
 
 function markReported(node: Node): Node {
-  if (!awaitsReport(node)) return node;
-  const { [awaitingReportAnnotation]: _, ...annotations } = node.metadata!.annotations!;
+  const annotations = { ...node.metadata?.annotations, [reportedAnnotation]: node.metadata?.uid ?? '' };
   return { ...node, metadata: { ...node.metadata, annotations } };
 }
 
@@ -133,7 +132,7 @@ async function create(client: ApiClient, name: string, hello: Node): Promise<Nod
   const node: Node = {
     apiVersion: 'v1',
     kind: 'Node',
-    metadata: { name, labels, annotations: { ...annotations, [awaitingReportAnnotation]: 'true' } },
+    metadata: { name, labels, annotations },
     spec: hello.spec ?? {},
     // A deleted Node may return with mounted volumes, which would be detached if it did not list them from the start.
     ...(volumesInUse && { status: { volumesInUse } }),

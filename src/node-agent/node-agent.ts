@@ -694,7 +694,7 @@ class RunningNode implements NodeAgent {
     }
     // A ready hollow node has no real runtime that could fail, so it needs no frequent polling.
     const readyIntervalMs = this.#options.runtime.kind === 'hollow' ? STATUS_REPEAT_MS : HEALTH_INTERVAL_MS;
-    this.#checkHealthIn(health.notReady ? UNREADY_INTERVAL_MS : readyIntervalMs);
+    this.#checkHealthIn(Math.min(health.notReady ? UNREADY_INTERVAL_MS : readyIntervalMs, this.#corrections.dueInMs));
   }
 
   #checkHealthIn(delayMs: number): void {

@@ -99,6 +99,20 @@ it.each<[string, string, Node]>([
   await h.client.until(isReleased);
 });
 
+it('repeats the event of a volume that waits for its node', async () => {
+  h.stop();
+  const clock = new ManualClock();
+  h = harness(clock);
+  await deleteMountedClaim(mounting('True'));
+  clock.advance(1);
+  await h.client.until(() => inUseEvents().length > 0);
+  const { count = 1 } = inUseEvents()[0]!;
+  clock.advance(15 * 60_000);
+  await h.client.idle();
+  clock.advance(1);
+  await h.client.until(() => inUseEvents().length > 1 || inUseEvents()[0]!.count! > count);
+});
+
 describe('a volume that a deleted Node listed', () => {
   let clock: ManualClock;
   beforeEach(() => {

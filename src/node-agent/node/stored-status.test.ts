@@ -18,18 +18,22 @@ it.each([
   expect(contradicts(stored, reported)).toBe(expected);
 });
 
-it('corrects a status that is overwritten again and again every five seconds, and warns', () => {
+it.each([
+  ['readiness', ready('False'), 1],
+  ['volumes', { volumesInUse: ['a'] }, 0],
+])('corrects repeatedly overwritten %s every five seconds, and warns only of readiness', (_title, status, warnings) => {
   const clock = new ManualClock();
   const warn = vi.fn();
   const corrections = new StatusCorrections(clock, Object.assign(Object.create(silentLogger), { warn }));
   let sent = 0;
   for (let second = 0; second < 50; second++) {
-    corrections.observe({ status: ready('False') }, ready('True'));
+    corrections.observe({ status }, ready('True'));
     if (corrections.take()) sent++;
+    else expect(corrections.dueInMs).toBe((5 - (second % 5)) * 1_000);
     clock.advance(1_000);
   }
   expect(sent).toBe(10);
-  expect(warn).toHaveBeenCalledOnce();
+  expect(warn).toHaveBeenCalledTimes(warnings);
 });
 
 it('reports once when the Node was registered again', () => {

@@ -2,12 +2,12 @@
 import type { Node } from '../../generated/types/core-v1.ts';
 
 export const sessionAnnotation = 'volume.trimast.io/reporting-session';
-/** Set on a Node that a Hello creates, and removed by the agent's first report. */
-export const awaitingReportAnnotation = 'volume.trimast.io/awaiting-report';
+/** Written with each report of the agent. It holds the Node's UID, so that it does not count on a copy. */
+export const reportedAnnotation = 'volume.trimast.io/reported-uid';
 
-/** Whether the Node's volumes are known only from a Hello, which may have been outdated when it arrived. */
-export function awaitsReport(node: Node): boolean {
-  return node.metadata?.annotations?.[awaitingReportAnnotation] !== undefined;
+/** Whether the agent has reported to this Node. If not, its volumes stem from a manifest or a Hello. */
+export function hasReport({ metadata }: Node): boolean {
+  return metadata?.uid !== undefined && metadata.annotations?.[reportedAnnotation] === metadata.uid;
 }
 
 /** Returns the ID of the last session that listed volumes on this Node, if any has. */

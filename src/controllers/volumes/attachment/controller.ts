@@ -6,7 +6,7 @@
 
 import type { Node, PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { CSIDriver, VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
-import { awaitsReport } from '../../../api/kinds/node/reporting-session.ts';
+import { hasReport } from '../../../api/kinds/node/reporting-session.ts';
 import { isReason } from '../../../api/status.ts';
 import { resources } from '../../../api/types.ts';
 import { volumeInUse } from '../../../api/volume-binding/attachment.ts';
@@ -57,7 +57,7 @@ export function volumeAttachmentController(context: ControllerContext): Runnable
   const deletedLost = new DeletedLostNodes(clock);
   const nodes = loop.watches<Node>(resources.nodes, (change) => {
     const { object, old, isGone } = change;
-    if (old && !isGone && old.metadata?.uid === object.metadata?.uid && awaitsReport(old) === awaitsReport(object))
+    if (old && !isGone && old.metadata?.uid === object.metadata?.uid && hasReport(old) === hasReport(object))
       return releasedBy(change).flatMap((name) => loop.objects.byIndex('inUseAs', name));
     deletedLost.observe(object, isGone);
     return attachments.byIndex('node', object.metadata!.name!).map(({ spec }) => spec.source.persistentVolumeName);

@@ -4,7 +4,7 @@
  */
 import type { Node, PersistentVolume, Pod } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
-import { awaitsReport } from '../../../api/kinds/node/reporting-session.ts';
+import { hasReport } from '../../../api/kinds/node/reporting-session.ts';
 import { attachmentName, volumeInUse } from '../../../api/volume-binding/attachment.ts';
 import { isBeingCleanedUp } from '../../shared/lost-nodes.ts';
 import { isFinished } from '../../shared/pods.ts';
@@ -65,7 +65,7 @@ export function planAttachments(volume: PersistentVolume, world: AttachmentWorld
 }
 
 /** Returns how long to wait before detaching, or 0 if the volume may be detached now. */
-function detachWaitMs(volume: PersistentVolume, { spec }: VolumeAttachment, world: AttachmentWorld): number {
+function detachWaitMs(volume: PersistentVolume, { metadata, spec }: VolumeAttachment, world: AttachmentWorld): number {
   const node = world.node(spec.nodeName);
   const { nowMs } = world;
   const leftMs = Math.max(0, (world.unwantedSinceMs(spec.nodeName) ?? nowMs) + forceAfterMs - nowMs);
@@ -76,8 +76,9 @@ function detachWaitMs(volume: PersistentVolume, { spec }: VolumeAttachment, worl
     // A ready node releases the volume itself, so the timeout forces a detach only from an unready node.
     return isReady(node) ? forceAfterMs : leftMs;
   }
-  // A late Hello may have registered a deleted Node again, with an outdated list.
-  if (awaitsReport(node)) return leftMs;
+  // The Node was deleted and created again, by a user or by a late Hello, so its list may lack a mounted volume.
+  const isNewer = Date.parse(node.metadata?.creationTimestamp ?? '') > Date.parse(metadata?.creationTimestamp ?? '');
+  if (isNewer && !hasReport(node)) return leftMs;
   // The node does not list the volume as in use. It would do so before mounting, so the volume is not mounted.
   return 0;
 }

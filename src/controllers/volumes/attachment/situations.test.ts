@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Node } from '../../../api/generated/types/core-v1.ts';
 import type { VolumeAttachment } from '../../../api/generated/types/storage-v1.ts';
-import { awaitingReportAnnotation } from '../../../api/kinds/node/reporting-session.ts';
+import { reportedAnnotation } from '../../../api/kinds/node/reporting-session.ts';
 import { resources } from '../../../api/types.ts';
 import { volumeInUse } from '../../../api/volume-binding/attachment.ts';
 import { FakeApiClient } from '../../../client/testing/fake-api-client.ts';
@@ -218,13 +218,17 @@ it('does not attach a volume for a finished, terminating pod of a deleted Node',
 
 it.each([true, false])('detaches from a new Node after its first report, or else the timeout (%s)', async (reports) => {
   seedAttachment();
+  await pass(1);
   const node = nodeOf('a');
-  const annotations = { [awaitingReportAnnotation]: 'true' };
+  const annotations = { [reportedAnnotation]: 'the UID of a saved copy' };
   client.seed(resources.nodes, { ...node, metadata: { ...node.metadata, annotations } });
   await lead();
   await pass(5);
   expect(nodes()).toEqual(['a']);
-  if (reports) client.change<Node>(resources.nodes, { name: 'a' }, (one) => void delete one.metadata!.annotations);
+  if (reports)
+    client.change<Node>(resources.nodes, { name: 'a' }, ({ metadata }) => {
+      metadata!.annotations = { [reportedAnnotation]: metadata!.uid! };
+    });
   await (reports ? client.idle(5) : pass(1.25));
   expect(nodes()).toEqual([]);
 });
