@@ -19,3 +19,19 @@ it.each<[string, Partial<Taint>, number, number]>([
   next.advance(saved, () => 'run', 0);
   expect(next.runningMs(taint)).toBe(expectedMs);
 });
+
+it('keeps a long timer although each leader ends before the timer has advanced by a save step', () => {
+  const clock = new ManualClock(Date.UTC(2026, 0));
+  const taint = { key: 'maintenance', effect: 'NoExecute' };
+  let value = JSON.stringify({ seconds: { 'maintenance=@': 7_200 }, savedAt: new Date(clock.nowMs()) });
+  const node = (): Node => ({ metadata: { annotations: { [timersAnnotation]: value } }, spec: { taints: [taint] } });
+  for (let leader = 0; leader < 5; leader++) {
+    const timers = new TaintTimers(node(), clock);
+    for (let second = 0; second < 240; second++) {
+      timers.advance(node(), () => 'run', clock.monotonicMs());
+      value = timers.toSave(node(), true) ?? value;
+      clock.advance(1_000);
+    }
+    expect(timers.runningMs(taint)).toBeGreaterThan(7_200_000);
+  }
+});

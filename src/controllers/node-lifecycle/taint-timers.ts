@@ -54,7 +54,7 @@ export class TaintTimers {
     const saved = parse(node);
     const ageMs = Math.abs(clock.nowMs() - saved.atMs);
     const isSameTaint = ([id, savedMs]: [string, number]) =>
-      !id.endsWith('@') || ageMs < saveStepMs(savedMs) + maxOverdueMs;
+      !lacksTimeAdded(id) || ageMs < saveStepMs(savedMs) + maxOverdueMs;
     this.#clock = clock;
     this.#inherited = new Map([...saved.elapsedMs].filter(isSameTaint));
     this.isAdmitted = saved.isAdmitted;
@@ -103,7 +103,9 @@ export class TaintTimers {
     const isOutdated = [...saved.elapsedMs].some(([id, savedMs]) => elapsedMs(id) < savedMs);
     const isBehind = [...this.#timers.keys()].some((id) => {
       const savedMs = saved.elapsedMs.get(id) ?? 0;
-      return elapsedMs(id) - savedMs >= saveStepMs(savedMs);
+      // The age counts too, because a new leader's timer lacks the time since the last save.
+      const ageMs = savedMs > 0 && lacksTimeAdded(id) ? this.#clock.nowMs() - saved.atMs : 0;
+      return elapsedMs(id) - savedMs >= saveStepMs(savedMs) || ageMs >= saveStepMs(savedMs);
     });
     if (!isOutdated && !(isCounting && isBehind) && saved.isAdmitted === this.isAdmitted) return undefined;
     const seconds = [...this.#timers.keys()]
@@ -121,6 +123,10 @@ export class TaintTimers {
 
 function saveStepMs(savedMs: number): number {
   return Math.max(minUnsavedMs, unsavedShare * savedMs);
+}
+
+function lacksTimeAdded(id: string): boolean {
+  return id.endsWith('@');
 }
 
 function idOf({ key, value = '', timeAdded = '' }: Taint): string {
