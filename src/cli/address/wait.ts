@@ -28,8 +28,8 @@ export async function waitForMovedMaster(config: MasterConfig, services: Service
   await waitFor(
     probe,
     timeoutMs,
-    async (reason) =>
-      `master ${self.name} has not rejoined the cluster after ${timeoutMs / 1000} s, and keeps trying: ${reason}. A quorum of the masters must commit the change. ` +
+    async (reason, waitedSeconds) =>
+      `master ${self.name} has not rejoined the cluster after ${waitedSeconds} s, and keeps trying: ${reason}. A quorum of the masters must commit the change. ` +
       `If too many masters changed address at once, restore their former addresses, or see "trimast recover". ${await services.lastWords('master')}`,
   ).finally(() => questions.close());
 }
@@ -59,8 +59,8 @@ export async function waitForMovedNode(
   await waitFor(
     probe,
     timeoutMs,
-    async (reason) =>
-      `node ${name} is not Ready at ${address} after ${timeoutMs / 1000} s, and its agent keeps trying: ${reason}. ` +
+    async (reason, waitedSeconds) =>
+      `node ${name} is not Ready at ${address} after ${waitedSeconds} s, and its agent keeps trying: ${reason}. ` +
       `If the masters' addresses have changed too, pass a master's new address with --master. ${await services.lastWords('agent')}`,
   );
 }

@@ -277,8 +277,8 @@ async function waitForMaster(paths: MachinePaths, address: string, services: Ser
     await waitFor(
       async () => (await transport.send({ method: 'GET', path: '/readyz', timeoutMs: 5_000 })).length > 0 || undefined,
       startTimeoutMs,
-      async (reason) =>
-        `the master is not ready after ${startTimeoutMs / 1000} s: ${reason}. ${await services.lastWords('master')}`,
+      async (reason, waitedSeconds) =>
+        `the master is not ready after ${waitedSeconds} s: ${reason}. ${await services.lastWords('master')}`,
     );
   } finally {
     transport.close();

@@ -80,7 +80,7 @@ async function restartAs(user: User, { paths, config, identity }: MachineCluster
     // A response shows that the master has opened its data. Whether there is a leader depends on the other masters.
     async () => (await questions.ask(self.name)) ?? Promise.reject(new Error(questions.failures.get(self.name))),
     startTimeoutMs,
-    async (reason) =>
-      `${self.name} did not respond within ${startTimeoutMs / 1000} s: ${reason}. ${await services.lastWords('master')}`,
+    async (reason, waitedSeconds) =>
+      `${self.name} did not respond within ${waitedSeconds} s: ${reason}. ${await services.lastWords('master')}`,
   ).finally(() => questions.close());
 }

@@ -128,7 +128,7 @@ async function waitForVote(config: MasterConfig, services: Services): Promise<nu
       throw new Error(own ? 'it is still catching up' : 'it has not been added as a learner yet');
     },
     voteTimeoutMs,
-    async (reason) =>
-      `${config.name} is not a voter after ${voteTimeoutMs / 1000} s: ${reason}. It keeps trying: see "trimast member list". ${await services.lastWords('master')}`,
+    async (reason, waitedSeconds) =>
+      `${config.name} is not a voter after ${waitedSeconds} s: ${reason}. It keeps trying: see "trimast member list". ${await services.lastWords('master')}`,
   );
 }

@@ -114,8 +114,8 @@ export async function waitForNode(
       }
     },
     readyTimeoutMs,
-    async (reason) =>
-      `node ${worker.name} is not Ready after ${readyTimeoutMs / 1000} s: ${reason}. The agent keeps trying. ${await services.lastWords('agent')}`,
+    async (reason, waitedSeconds) =>
+      `node ${worker.name} is not Ready after ${waitedSeconds} s: ${reason}. The agent keeps trying. ${await services.lastWords('agent')}`,
   );
   progress.done(`node ${worker.name} is Ready${awaitsPlugin ? ' once a CNI plugin runs on it' : ''}`);
 }
