@@ -44,6 +44,10 @@ const fullTools: readonly DebianTool[] = [
   ['wg', 'wireguard-tools'],
   ['wireguard-go', 'wireguard-go'],
   ['tcpdump', 'tcpdump'],
+  ['qemu-system-x86_64', 'qemu-system-x86'],
+  ['qemu-img', 'qemu-utils'],
+  ['eatmydata', 'eatmydata'],
+  ['ssh', 'openssh-client'],
 ];
 const helmVersion = '3.19.0';
 const grpcVersion = '1.76.0';
