@@ -44,7 +44,8 @@ export async function writeImageArchive(
   await must('tar', ['-cf', archive, '-C', scratch, 'manifest.json', ...manifest.map((it) => it.Config), 'layer.tar']);
 }
 
-async function writeLayer(scratch: string, { programs, links = {} }: Layer): Promise<string> {
+/** Writes `layer.tar` into the empty directory `scratch`, and returns its SHA-256 digest. */
+export async function writeLayer(scratch: string, { programs, links = {} }: Layer): Promise<string> {
   const root = join(scratch, 'root');
   const place = (path: string) => {
     mkdirSync(dirname(join(root, path)), { recursive: true });

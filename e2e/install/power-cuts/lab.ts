@@ -30,6 +30,7 @@ export const checksumOf = (data: string | Buffer): string => `${createHash('sha2
 
 export interface PodOptions {
   readonly image?: string | undefined;
+  readonly mayPull?: boolean;
   readonly node?: Machine;
   /** The source of the volume that is mounted at /data. */
   readonly data?: object;
@@ -133,12 +134,13 @@ export class Lab {
   /** Creates a pod that saves the output of `script` as a note at each start, and then sleeps. */
   createPod(name: string, script: string, options: PodOptions = {}): Promise<Pod> {
     const { image = 'trimast.local/busybox', node = this.m1, data = { emptyDir: {} } } = options;
+    const imagePullPolicy = options.mayPull ? 'IfNotPresent' : 'Never';
     const main = `(${script}) >/notes/${name}.new; mv /notes/${name}.new /notes/${name}; exec sleep infinity`;
     const volumeMounts = ['notes', 'data'].map((volume) => ({ name: volume, mountPath: `/${volume}` }));
     const spec = {
       nodeSelector: { 'kubernetes.io/hostname': node.name },
       terminationGracePeriodSeconds: 1,
-      containers: [{ name: 'main', image, imagePullPolicy: 'Never', command: ['sh', '-ec', main], volumeMounts }],
+      containers: [{ name: 'main', image, imagePullPolicy, command: ['sh', '-ec', main], volumeMounts }],
       volumes: [
         { name: 'notes', hostPath: { path: notes, type: 'DirectoryOrCreate' } },
         { name: 'data', ...data },

@@ -3,21 +3,19 @@
  * garbage collection leaves them alone until an image refers to them), then the unpacked layers, then the images.
  * Importing the same archive twice changes nothing.
  */
-import { randomUUID } from 'node:crypto';
 import * as grpc from '@grpc/grpc-js';
 import { Content, WriteAction } from '../../gen/containerd/services/content/v1/content_pb.ts';
 import { Images } from '../../gen/containerd/services/images/v1/images_pb.ts';
-import { Leases } from '../../gen/containerd/services/leases/v1/leases_pb.ts';
 import { ImageService } from '../../gen/runtime/v1/api_pb.ts';
 import { sleep } from '../../lib/async/sleep.ts';
 import type { GrpcClient } from '../../lib/grpc/service.ts';
 import { normalizeReference } from '../../lib/image-reference.ts';
 import { containerdClient, grpcCode } from '../runtime/containerd-client.ts';
 import { type Blob, type Descriptor, type ImageArchive, openImageArchive } from './image-archive.ts';
+import { underLease } from './lease.ts';
+import { forgetBlob, isFileLost } from './lost-blobs.ts';
 import { unpackImage } from './unpack-image.ts';
 
-/** The lease expires on its own if this process dies. It outlasts the import of a large image onto a slow disk. */
-const LEASE_MS = 6 * 60 * 60_000;
 const CALL_TIMEOUT_MS = 30_000;
 /** containerd's CRI service notices a new image asynchronously, usually within milliseconds. */
 const CRI_VISIBLE_TIMEOUT_MS = 5_000;
@@ -81,26 +79,6 @@ function chooseNames(
   });
 }
 
-async function underLease(socket: string, work: (leaseId: string) => Promise<void>): Promise<void> {
-  const leases = containerdClient(Leases, socket);
-  const id = `trimast-import-${randomUUID()}`;
-  try {
-    const expire = new Date(Date.now() + LEASE_MS).toISOString();
-    await leases.unary(
-      Leases.method.create,
-      { id, labels: { 'containerd.io/gc.expire': expire } },
-      { deadline: Date.now() + CALL_TIMEOUT_MS },
-    );
-    try {
-      await work(id);
-    } finally {
-      await leases.unary(Leases.method.delete, { id }, { deadline: Date.now() + CALL_TIMEOUT_MS });
-    }
-  } finally {
-    leases.close();
-  }
-}
-
 async function storeBlob(
   content: GrpcClient<typeof Content>,
   archive: ImageArchive,
@@ -109,28 +87,11 @@ async function storeBlob(
 ): Promise<void> {
   if (await writeBlob(content, archive, blob, leaseId)) return;
   const { digest } = blob.descriptor;
-  // containerd syncs its record of a blob, but not the file's name. After a power cut it can therefore have the record
-  // alone, and refuses the blob for as long as that exists.
   if (await isFileLost(content, digest)) {
-    await content
-      .unary(Content.method.delete, { digest }, { deadline: Date.now() + CALL_TIMEOUT_MS })
-      .catch((error) => {
-        if (grpcCode(error) !== grpc.status.NOT_FOUND) throw error;
-      });
+    await forgetBlob(content, digest);
     if (await writeBlob(content, archive, blob, leaseId)) return;
   }
   await label(content, blob);
-}
-
-async function isFileLost(content: GrpcClient<typeof Content>, digest: string): Promise<boolean> {
-  const limit = { deadline: Date.now() + CALL_TIMEOUT_MS };
-  try {
-    await Array.fromAsync(content.serverStream(Content.method.read, { digest, offset: 0n, size: 1n }, limit));
-    return false;
-  } catch (error) {
-    if (grpcCode(error) !== grpc.status.NOT_FOUND) throw error;
-    return true;
-  }
 }
 
 /** Returns false if containerd already has a record of the blob. */

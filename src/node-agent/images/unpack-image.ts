@@ -17,7 +17,7 @@ import type { Descriptor, ImageArchive } from './image-archive.ts';
 const callTimeoutMs = 120_000;
 const applyTimeoutMs = 30 * 60_000;
 /** The only snapshotter that the agent unpacks for. Its mounts name a directory that the agent can sync. */
-const snapshotter = 'overlayfs';
+export const snapshotter = 'overlayfs';
 
 /** containerd reports these with the same code as a layer type that it cannot apply. */
 const diskFailure = /no space left on device|disk quota exceeded|input\/output error|read-only file system/;
@@ -121,7 +121,7 @@ export async function unpackImage(
 }
 
 /** The snapshot name of each layer, as the OCI image specification defines it. */
-function chainIds(diffIds: readonly string[]): string[] {
+export function chainIds(diffIds: readonly string[]): string[] {
   const chain: string[] = [];
   for (const diffId of diffIds) {
     const below = chain.at(-1);
@@ -152,15 +152,16 @@ async function readJson<T>(archive: ImageArchive, { digest }: Descriptor): Promi
 }
 
 /**
- * Returns the directory that holds a layer's files: the source of the bind mount for the first layer, and the overlay's
- * `upperdir` for the others.
+ * Returns the directory that holds the files of a snapshot's top layer: the source of the bind mount for the first
+ * layer, and for the others the overlay's `upperdir`, or in a view its first `lowerdir`.
  */
-function layerDirectory([mount]: readonly Mount[]): string {
-  const prefix = 'upperdir=';
-  return mount!.options.find((option) => option.startsWith(prefix))?.slice(prefix.length) ?? mount!.source;
+export function layerDirectory([mount]: readonly Mount[]): string {
+  const optionValue = (prefix: string) =>
+    mount!.options.find((option) => option.startsWith(prefix))?.slice(prefix.length);
+  return optionValue('upperdir=') ?? optionValue('lowerdir=')?.split(':')[0] ?? mount!.source;
 }
 
-function unless(...codes: grpc.status[]): (error: unknown) => undefined {
+export function unless(...codes: grpc.status[]): (error: unknown) => undefined {
   return (error) => {
     if (!codes.some((code) => code === grpcCode(error))) throw error;
   };

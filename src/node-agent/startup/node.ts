@@ -48,7 +48,7 @@ export async function startNode(context: StartContext, parts: NodeParts): Promis
     masters,
     credentials,
     revocations,
-    runtime: createCriRuntime(socket, logger),
+    runtime: createCriRuntime(socket, logger, join(dataDir, 'unsynced-pulls.json')),
     storage: podStorage(context, parts),
     logLinks: new LogLinks(runtime.containerLogsDir ?? join(podLogsDir, '../containers'), podLogsDir, logger),
     volumeLeases,

@@ -10,11 +10,15 @@ import {
   type PodSandboxFilterSchema,
   RuntimeService,
 } from '../../../gen/runtime/v1/api_pb.ts';
+import { systemClock } from '../../../lib/clock.ts';
 import { syncFileSystem } from '../../../lib/fs/sync-tree.ts';
 import type { GrpcClient } from '../../../lib/grpc/service.ts';
 import type { Logger } from '../../../lib/logger.ts';
+import { readBoot } from '../../host/boot.ts';
 import { PAUSE_IMAGE } from '../../images/build-image.ts';
+import { repairImages } from '../../images/repair-images.ts';
 import { restoreSandboxImage } from '../../images/sandbox-image.ts';
+import { UnsyncedPulls } from '../../images/unsynced-pulls.ts';
 import { countRuntimeCall } from '../../stats/agent-metrics.ts';
 import { containerdClient, grpcCode } from '../containerd-client.ts';
 import {
@@ -50,8 +54,9 @@ const REMOVE_IMAGE_TIMEOUT_MS = 2 * 60_000;
 /** How long containerd may take to kill a container after the grace period. */
 const KILL_TIMEOUT_MS = 60_000;
 
-export function createCriRuntime(socket: string, logger: Logger): Runtime {
-  return new CriRuntime(socket, logger);
+/** Without `unsyncedPullsFile`, images that a power cut has damaged are not repaired. */
+export function createCriRuntime(socket: string, logger: Logger, unsyncedPullsFile?: string): Runtime {
+  return new CriRuntime(socket, logger, unsyncedPullsFile);
 }
 
 class CriRuntime implements Runtime {
@@ -61,16 +66,26 @@ class CriRuntime implements Runtime {
   readonly #runtime: GrpcClient<typeof RuntimeService>;
   readonly #images: GrpcClient<typeof ImageService>;
   readonly #orphanShims: OrphanShims;
+  readonly #pulls: UnsyncedPulls;
   #restoringImage: Promise<void> | undefined;
-  #imageSync = Promise.resolve();
-  #isSyncQueued = false;
 
-  constructor(socket: string, logger: Logger) {
+  constructor(socket: string, logger: Logger, unsyncedPullsFile: string | undefined) {
     this.#socket = socket;
     this.#logger = logger;
     this.#runtime = containerdClient(RuntimeService, socket);
     this.#images = containerdClient(ImageService, socket);
     this.#orphanShims = new OrphanShims(socket, logger);
+    this.#pulls = new UnsyncedPulls({
+      file: unsyncedPullsFile,
+      sync: async () => syncFileSystem((await this.imageFileSystem()).path),
+      repair: (sinceMs) =>
+        repairImages(socket, sinceMs, logger).catch((cause) => {
+          throw runtimeError('RepairImages', cause);
+        }),
+      readBoot,
+      clock: systemClock,
+      logger,
+    });
   }
 
   async version(): Promise<{ name: string; version: string }> {
@@ -174,6 +189,7 @@ class CriRuntime implements Runtime {
   }
 
   async createContainer(sandboxId: string, spec: ContainerSpec, sandbox: SandboxSpec): Promise<string> {
+    await this.#pulls.recover();
     const answer = await this.#change('CreateContainer', RuntimeService.method.createContainer, {
       podSandboxId: sandboxId,
       config: containerConfig(spec, sandbox.namespaces),
@@ -293,18 +309,19 @@ class CriRuntime implements Runtime {
     await this.#query('ReopenContainerLog', RuntimeService.method.reopenContainerLog, { containerId: id });
   }
 
-  async pullImage(image: string, auth: RegistryAuth | undefined, signal: AbortSignal): Promise<void> {
-    try {
-      await this.#images.unary(
-        ImageService.method.pullImage,
-        { image: { image }, ...(auth && { auth }) },
-        { deadline: Date.now() + PULL_TIMEOUT_MS, signal },
-      );
-    } catch (cause) {
-      if (grpcCode(cause) === grpc.status.UNAVAILABLE) throw runtimeError('PullImage', cause);
-      throw new RuntimeError('image-pull', details(cause), { cause });
-    }
-    this.#syncImages();
+  pullImage(image: string, auth: RegistryAuth | undefined, signal: AbortSignal): Promise<void> {
+    return this.#pulls.run(async () => {
+      try {
+        await this.#images.unary(
+          ImageService.method.pullImage,
+          { image: { image }, ...(auth && { auth }) },
+          { deadline: Date.now() + PULL_TIMEOUT_MS, signal },
+        );
+      } catch (cause) {
+        if (grpcCode(cause) === grpc.status.UNAVAILABLE) throw runtimeError('PullImage', cause);
+        throw new RuntimeError('image-pull', details(cause), { cause });
+      }
+    });
   }
 
   watch(onEvent: (event: RuntimeEvent) => void, signal: AbortSignal): void {
@@ -361,21 +378,6 @@ class CriRuntime implements Runtime {
       );
       await call();
     }
-  }
-
-  /**
-   * Syncs the image file system, because containerd may not sync what it unpacks. The pod does not wait for this. One
-   * queued sync covers all pulls that finish before it starts.
-   */
-  #syncImages(): void {
-    if (this.#isSyncQueued) return;
-    this.#isSyncQueued = true;
-    this.#imageSync = this.#imageSync
-      .then(async () => {
-        this.#isSyncQueued = false;
-        await syncFileSystem((await this.imageFileSystem()).path);
-      })
-      .catch((err) => this.#logger.warn({ err }, 'cannot sync the pulled images to disk'));
   }
 
   /** If a task that CRI does not know blocks the removal, kills the task and retries once. */
