@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { waitFor } from '../support/cluster.ts';
 import type { MachineSet } from '../support/machines/machine-set.ts';
 import { installMasters, joinLine, launcher, makeMachines } from '../support/machines/masters.ts';
+import { addressOf } from '../support/machines/network.ts';
 import { succeeded } from '../support/machines/run.ts';
 
 const work = mkdtempSync(join(tmpdir(), 'trimast-dead-'));
@@ -52,7 +53,7 @@ const voters = async (run?: Run) =>
     .sort();
 
 beforeAll(async () => {
-  machines = await makeMachines(work, ['m4']);
+  machines = await makeMachines(work, ['m4'], { losesUnsyncedWrites: true });
   await installMasters(machines);
   writeFileSync(kubeconfig, await machines.get('m1').readFile('/etc/trimast/kubeconfig'), { mode: 0o600 });
 });
@@ -72,6 +73,30 @@ test('"member replace" replaces a dead master with a new machine when run on a w
   expect(await voters()).toEqual(['m1', 'm2', 'm4']);
 });
 
+test('a master whose join was accepted but never finished is a problem until "member remove" gives it up', async () => {
+  type Problem = { kind: string; subject: { name: string } };
+  const joining = async () => {
+    const { problems }: { problems: Problem[] } = JSON.parse(await workstation('status', '-o', 'json'));
+    return problems.filter(({ kind }) => kind === 'master-joining').map(({ subject }) => subject.name);
+  };
+  await expect.poll(joining, { timeout: 60_000 }).toEqual([]);
+  // Sends only the first request of `join`, as if the host had then lost power.
+  const token = /master\.\S+/.exec(await trimast('m1', 'token', 'create', '--master'))![0];
+  const request = JSON.stringify({ token, name: 'm5', address: addressOf(5) });
+  const ca = join(work, 'ca.crt');
+  writeFileSync(ca, await machines.get('m1').readFile('/etc/trimast/pki/ca.crt'));
+  const url = `https://${machines.get('m1').address}:6443/trimast/join/master`;
+  const curl = ['curl', '-fsS', '--noproxy', '*', '--cacert', ca, '-o', '/dev/null', '--json', request, url];
+  succeeded(['curl', url], await machines.client(...curl));
+
+  await expect.poll(joining, { timeout: 60_000 }).toEqual(['m5']);
+  const { stderr } = await machines.get('m2').run(launcher, 'status');
+  expect(stderr).toContain('master m5 has not finished joining');
+  await workstation('member', 'remove', 'm5');
+  await expect.poll(joining, { timeout: 60_000 }).toEqual([]);
+  expect(await voters()).toEqual(['m1', 'm2', 'm4']);
+});
+
 test('masters switch to host names one at a time while the cluster keeps serving', async () => {
   const names = ['m1', 'm2', 'm4'];
   let written = 0;
@@ -86,6 +111,7 @@ test('masters switch to host names one at a time while the cluster keeps serving
     const config = JSON.parse(await machine.readFile('/etc/trimast/master.json'));
     const text = JSON.stringify(config.members).replaceAll(`"${machine.address}:`, `"${name}:`);
     await machine.writeFile('/etc/trimast/master.json', JSON.stringify({ ...config, members: JSON.parse(text) }));
+    await machine.must('sync', '/etc/trimast/master.json');
     await machine.powerOff();
     await machine.powerOn();
     await machine.daemon('trimast', launcher, 'run');

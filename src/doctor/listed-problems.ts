@@ -7,6 +7,7 @@ import type { Finding, HostReport } from './types.ts';
 /** The check under which a kind appears. Other kinds appear under `cluster`. */
 const checkByKind: Partial<Record<ProblemKind, Finding['check']>> = {
   'replica-faulty': 'members',
+  'master-joining': 'members',
   'master-degraded': 'members',
   'store-full': 'store',
   'store-nearly-full': 'store',

@@ -8,6 +8,14 @@ import type { ScheduleState } from '../backup/health.ts';
 import type { Clock } from '../lib/clock.ts';
 import { type Problem, problemOf } from './problem.ts';
 
+/** A master whose admission to the cluster has begun, but that does not vote yet. */
+export interface JoiningMaster {
+  readonly id: number;
+  readonly name: string;
+  /** A `registered` master is not a member of Raft yet. */
+  readonly phase: 'registered' | 'learner';
+}
+
 /** The fields of `/debug/status` that checks use. Masters of earlier versions, or without data, omit some. */
 export interface MasterReport {
   readonly role?: string | undefined;
@@ -21,6 +29,7 @@ export interface MasterReport {
   readonly keysWarning?: string | undefined;
   readonly spaceWarning?: string | undefined;
   readonly isStoreFull?: boolean | undefined;
+  readonly joining?: readonly JoiningMaster[] | undefined;
   readonly backups?: ScheduleState | undefined;
 }
 

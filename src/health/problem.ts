@@ -12,6 +12,7 @@ export const problemKinds = {
   'master-failing': 'critical',
   'replica-faulty': 'critical',
   'master-unreachable': 'warning',
+  'master-joining': 'warning',
   'master-degraded': 'warning',
   'store-full': 'critical',
   'store-nearly-full': 'warning',

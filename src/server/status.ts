@@ -1,8 +1,10 @@
 /** The status that a master reports at `/debug/status`, for `trimast status` and tests. */
+import type { JoiningMaster } from '../health/check.ts';
 import { programCommit, programState, programVersion } from '../lib/process/program.ts';
 import type { RaftNode, RaftPeer, Stranger } from '../raft/types.ts';
 import type { Store } from '../store/types.ts';
 import type { BackupLoopStatus } from './backup-loop.ts';
+import { joiningMasters } from './cluster/joining-masters.ts';
 import { MemberRegistry } from './cluster/member-registry.ts';
 import type { MasterMember } from './config.ts';
 import type { History } from './leadership-history.ts';
@@ -60,6 +62,8 @@ export interface MasterStatus {
    * bootstrapped this cluster.
    */
   readonly configuration: readonly RaftPeer[];
+  /** The masters whose admission has not finished. Absent if there are none. */
+  readonly joining?: readonly JoiningMaster[];
   readonly machine?: MachineUse;
   /** The size of the state, including its history. */
   readonly stateBytes?: number;
@@ -90,6 +94,7 @@ export async function masterStatus(
   const position = { role, leaderId, term, appliedIndex, ...log, revision, stateHash: hash, beganMs };
   const raftMembers = raft.members?.() ?? [];
   const members = 'range' in store ? membersOf(raftMembers, store) : [];
+  const joining = 'range' in store ? joiningMasters(raftMembers, new MemberRegistry(store).list()) : [];
   const configuration = raftMembers.map(({ learner: _, promote: __, ...peer }) => peer);
   return {
     name,
@@ -102,6 +107,7 @@ export async function masterStatus(
     peers,
     members,
     configuration,
+    ...(joining.length > 0 && { joining }),
     ...(problem !== undefined && { problem }),
     problems: allProblems(problems, strangers),
     ...(schedulerConfiguration !== undefined && { schedulerConfiguration }),

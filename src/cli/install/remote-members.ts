@@ -3,8 +3,10 @@
  * host.
  */
 import { type Member, Member_Role } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
+import type { JoiningMaster } from '../../health/check.ts';
 import { CliError } from '../cli-error.ts';
 import { changeMembership, getCluster } from '../reach/call-master.ts';
+import { leaderOf, MasterQuestions } from '../reach/master-questions.ts';
 import type { MachineCluster, RemoteCluster } from '../reach/reached-cluster.ts';
 import { rotationAdvice } from './rotation-advice.ts';
 import { createToken, joinCommand, meetingPlace } from './token-client.ts';
@@ -27,11 +29,22 @@ export async function addRemote(cluster: Elsewhere, name: string | undefined): P
 }
 
 export async function removeRemote(cluster: Elsewhere, name: string): Promise<void> {
-  const { record, active } = await findMember(cluster, name);
+  const { record, active } = await findMember(cluster, name).catch(async (error) => {
+    const registered = error instanceof CliError && error.exitCode === 2 && (await findRegistered(cluster, name));
+    if (!registered) throw error;
+    return { record: { id: BigInt(registered.id), name: registered.name }, active: false };
+  });
   await changeMembership(cluster, { case: 'remove', value: record!.id });
   say(`${record!.name} is no member any more.`);
   say(rotationAdvice(record!.name));
   if (active) say('On its machine, run "trimast reset --master-only". Pods and volumes there stay.');
+}
+
+/** Finds a master whose join was accepted, but that never became a member. */
+async function findRegistered(cluster: Elsewhere, wanted: string): Promise<JoiningMaster | undefined> {
+  const questions = new MasterQuestions(await cluster.masters(), cluster.identity);
+  const statuses = await questions.askAll().finally(() => questions.close());
+  return leaderOf(statuses.values())?.joining?.find(({ id, name }) => name === wanted || String(id) === wanted);
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Queries each master's `/debug/status` directly, because a load balancer would hide which one responds. */
 import type { ScheduleState } from '../../backup/health.ts';
 import { HttpsTransport } from '../../client/https-transport.ts';
+import type { JoiningMaster } from '../../health/check.ts';
 import { explainFailure } from './explain-failure.ts';
 import type { Identity, ReachedMaster } from './reached-cluster.ts';
 
@@ -34,6 +35,8 @@ export interface MasterStatus {
   readonly problems?: Readonly<Record<string, string>>;
   /** The addresses of the masters that this one knows. Masters of an earlier version omit this. */
   readonly members?: readonly ReachedMaster[];
+  /** The masters whose admission has not finished. */
+  readonly joining?: readonly JoiningMaster[];
 }
 
 export const answerTimeoutMs = 1_500;

@@ -39,6 +39,7 @@ async function problemsIn(world: World) {
 }
 
 const node = (name: string, ...conditions: object[]) => ({ metadata: { name }, status: { conditions } });
+const joining = (id: number, phase: 'registered' | 'learner') => ({ id, name: `m${id}`, phase });
 const ready = { type: 'Ready', status: 'True' };
 const certificate = (name: string, begins: number, ends: number) => {
   return { name, kind: 'node', beginsMs: nowMs + begins * dayMs, endsMs: nowMs + ends * dayMs };
@@ -69,6 +70,10 @@ test.each<[string, World, string[]]>([
     [],
   ],
   ['a missing master', { masters: [{}, null] }, ['master-unreachable m2']],
+  ['a join that has not finished', { masters: [{ joining: [joining(4, 'registered')] }] }, ['master-joining m4']],
+  ['a learner that is not promoted', { masters: [{ joining: [joining(3, 'learner')] }] }, ['master-joining m3']],
+  ['a missing learner', { masters: [{ joining: [joining(2, 'learner')] }, null] }, ['master-unreachable m2']],
+  ["a follower's outdated view of a join", { masters: [{}, { joining: [joining(4, 'registered')] }] }, []],
   [
     'a lost quorum',
     { masters: [{ role: 'candidate', leaderId: 0, problem: 'nobody leads' }, null, null] },

@@ -1,5 +1,5 @@
-/** Finds a lost quorum, masters that are missing or do not serve, and the masters' own warnings. */
-import { type Check, checkFailed, type ObservedMaster } from '../check.ts';
+/** Finds a lost quorum, masters that are missing, do not serve or do not vote yet, and the masters' own warnings. */
+import { type Check, checkFailed, type JoiningMaster, type ObservedMaster } from '../check.ts';
 import { type Problem, problemOf, type Subject, wholeCluster } from '../problem.ts';
 
 export const masterCheck: Check = {
@@ -45,7 +45,19 @@ export function masterProblems(masters: readonly ObservedMaster[]): Problem[] {
     const kind = status?.problem === undefined ? 'replica-faulty' : 'master-failing';
     return problemOf(kind, subject, `master ${name}: ${problem}`, `Read the log of ${name}`);
   });
+  // Only the leader's view is current, and another problem of a joining master says more.
+  for (const master of leaderOf(masters)?.status?.joining ?? [])
+    if (!problems.some(({ subject }) => subject.name === master.name)) problems.push(joiningProblem(master));
   return masters.some(({ status }) => status?.leaderId) ? problems : [noLeader, ...problems];
+}
+
+function joiningProblem({ name, phase }: JoiningMaster): Problem {
+  const [state, advice] =
+    phase === 'registered'
+      ? ['it is not a member', 'run "trimast join" on its host again, or start its master']
+      : ['it is a learner and does not vote', 'read its log and check its network'];
+  const remedy = `If this lasts, ${advice}. To give it up, run "trimast member remove ${name}"`;
+  return problemOf('master-joining', masterSubject(name), `master ${name} has not finished joining: ${state}`, remedy);
 }
 
 export function masterWarnings({ name, status }: ObservedMaster): Problem[] {

@@ -234,8 +234,11 @@ function sameNameOrAddress(members: readonly Member[], { name, address }: Member
   return undefined;
 }
 
+/** The prefix of a refusal for an ID that is not a member's. Other members match the text, so it must not change. */
+export const unknownMemberRefusal = 'there is no member ';
+
 function unknownMember({ members }: Configuration, id: number): string {
-  return `there is no member ${id}; the members are ${members.map((member) => `${member.id} ("${member.name}")`).join(', ')}`;
+  return `${unknownMemberRefusal}${id}; the members are ${members.map((member) => `${member.id} ("${member.name}")`).join(', ')}`;
 }
 
 /** Returns the status, under `configuration`, of a change whose first entry is committed. */

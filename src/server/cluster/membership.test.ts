@@ -1,8 +1,11 @@
+import { create } from '@bufbuild/protobuf';
 import { expect, test } from 'vitest';
+import { ChangeMembershipRequestSchema } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { silentLogger } from '../../lib/logger.ts';
-import type { MembershipChange, RaftMember } from '../../raft/types.ts';
+import { type MembershipChange, ProposalError, type RaftMember } from '../../raft/types.ts';
 import { createMemoryStore } from '../../store/testing/memory-proposer.ts';
-import type { MemberRecord } from './member-record.ts';
+import { joiningMasters } from './joining-masters.ts';
+import { type MemberRecord, toWire } from './member-record.ts';
 import { MemberRegistry } from './member-registry.ts';
 import { createMembership } from './membership.ts';
 
@@ -22,9 +25,13 @@ const record = (id: number): MemberRecord => ({
 function setUp(...first: RaftMember[]) {
   let members = first;
   const changes: MembershipChange[] = [];
+  const refused = new Set<MembershipChange['type']>();
   const raft = {
     members: () => members,
     async changeMembership(change: MembershipChange) {
+      if (refused.has(change.type)) throw new ProposalError('refused', 'not now');
+      if (change.type === 'remove' && !members.some(({ id }) => id === change.id))
+        throw new ProposalError('refused', `there is no member ${change.id}`);
       changes.push(change);
       if (change.type === 'remove') members = members.filter(({ id }) => id !== change.id);
       if (change.type === 'add-learner') members = [...members, { ...change.member, learner: true }];
@@ -34,7 +41,8 @@ function setUp(...first: RaftMember[]) {
   const registry = new MemberRegistry(createMemoryStore().store);
   const rejoined: string[] = [];
   const membership = createMembership(raft, registry, silentLogger, (name) => rejoined.push(name));
-  return { membership, registry, changes, rejoined };
+  const joining = () => joiningMasters(members, registry.list());
+  return { membership, registry, changes, rejoined, refused, joining };
 }
 
 test('a member that lost its data and requests to rejoin twice is removed and re-added once, and its stored key is discarded', async () => {
@@ -81,4 +89,44 @@ test('a member that moves while it is rebuilt is admitted at its new address', a
     { type: 'add-learner', member: { ...member, address: 'm2:3' }, promote: true },
   ]);
   expect(registry.get(2)?.apiAddress).toBe('m2:1');
+});
+
+const voter = (id: number): RaftMember => ({ id, name: `master-${id}`, address: `m${id}:3`, learner: false });
+/** The record that a join leaves before the new master has started. */
+const registration = (id: number): MemberRecord => ({ ...record(id), publicKey: '', sequence: 0 });
+const removal = (id: number) =>
+  create(ChangeMembershipRequestSchema, { change: { case: 'remove', value: BigInt(id) } });
+
+test('a readmission that ends between the removal and the addition leaves the master listed as joining', async () => {
+  const { membership, registry, refused, joining } = setUp(voter(1), voter(2));
+  await registry.save(record(2), () => undefined);
+  expect(joining()).toEqual([]);
+  refused.add('add-learner');
+  await expect(membership.rejoin(2, 'empty', 'd2', record(2))).rejects.toThrow('not now');
+  expect(joining()).toEqual([{ id: 2, name: 'master-2', phase: 'registered' }]);
+});
+
+test('a removal gives up a join that has not finished, and is still refused for any other stranger', async () => {
+  const { membership, registry, joining } = setUp(voter(1));
+  for (const one of [registration(2), record(3)]) await registry.save(one, () => undefined);
+  await membership.change(removal(2));
+  expect(joining()).toEqual([]);
+  for (const id of [3, 4]) await expect(membership.change(removal(id))).rejects.toThrow('there is no member');
+  expect(registry.list()).toEqual([record(3)]);
+});
+
+test('a refused addition leaves no joining master behind', async () => {
+  const { membership, refused, joining } = setUp(voter(1));
+  refused.add('add-learner');
+  const change = { case: 'addLearner' as const, value: toWire(record(2)) };
+  await expect(membership.change(create(ChangeMembershipRequestSchema, { change }))).rejects.toThrow('not now');
+  expect(joining()).toEqual([]);
+});
+
+test("a master's earlier attempts to join do not reappear after its removal", async () => {
+  const { membership, registry, joining } = setUp(voter(1), voter(4));
+  for (const one of [{ ...registration(2), name: 'master-4' }, registration(3), record(4)])
+    await registry.save(one, () => undefined);
+  await membership.change(removal(4));
+  expect(joining()).toEqual([{ id: 3, name: 'master-3', phase: 'registered' }]);
 });

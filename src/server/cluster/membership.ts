@@ -2,9 +2,11 @@
 import * as grpc from '@grpc/grpc-js';
 import type { ChangeMembershipRequest } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { unknownMemberRefusal } from '../../raft/core/membership.ts';
 import { takeInAnew } from '../../raft/take-in.ts';
-import type { RaftMember, RaftNode } from '../../raft/types.ts';
+import { type MembershipChange, ProposalError, type RaftMember, type RaftNode } from '../../raft/types.ts';
 import { ClusterCallError } from './cluster-call-error.ts';
+import { isSameHost, registrations } from './joining-masters.ts';
 import { fromWire, type MemberRecord, refuseAnnouncement } from './member-record.ts';
 import type { MemberRegistry } from './member-registry.ts';
 
@@ -41,8 +43,23 @@ export function createMembership(
     checkRecord(record);
     await registry.save({ ...record, publicKey: '', signature: '', sequence: 0 }, () => undefined);
   };
-  const add = async (record: MemberRecord): Promise<void> => {
-    await raft.changeMembership({ type: 'add-learner', member: peer(record), promote: true }, options);
+  const unfinished = () => registrations(raft.members(), registry.list());
+  const isUnfinished = (id: number) => unfinished().some((record) => record.id === id);
+  const isRefusal = (error: unknown): error is ProposalError =>
+    error instanceof ProposalError && error.code === 'refused';
+  /** Deletes the record again if the change is refused. After any other failure, the change may still take effect. */
+  const admit = async (record: MemberRecord, change: MembershipChange): Promise<void> => {
+    const isNew = registry.get(record.id) === undefined;
+    await enter(record);
+    await raft.changeMembership(change, options).catch(async (error) => {
+      if (isNew && isRefusal(error) && isUnfinished(record.id)) await registry.remove(record.id);
+      throw error;
+    });
+  };
+  /** Deletes what the host's earlier attempts to join have left. */
+  const forgetAttempts = async (record: MemberRecord): Promise<void> => {
+    for (const earlier of unfinished())
+      if (earlier.id < record.id && isSameHost(earlier, record)) await registry.remove(earlier.id);
   };
   /**
    * Removes a member that has moved and adds it again as a learner, because its request does not say where its log
@@ -66,8 +83,7 @@ export function createMembership(
         case 'addLearner': {
           const record = fromWire(change.value);
           if (find(record.id)) throw refused(`${record.name} (member ${record.id}) is already a member`);
-          await enter(record);
-          return add(record);
+          return admit(record, { type: 'add-learner', member: peer(record), promote: true });
         }
         case 'promote':
           await raft.changeMembership({ type: 'promote', id: Number(change.value) }, options);
@@ -75,7 +91,12 @@ export function createMembership(
         case 'remove': {
           const id = Number(change.value);
           await beforeRemoval(id);
-          await raft.changeMembership({ type: 'remove', id }, options);
+          await raft.changeMembership({ type: 'remove', id }, options).catch((error) => {
+            // A master that has not finished joining has only its record. This replica may lag, so the leader decides.
+            if (!isRefusal(error) || !error.message.includes(unknownMemberRefusal) || !isUnfinished(id)) throw error;
+          });
+          const record = registry.get(id);
+          if (record) await forgetAttempts(record);
           return registry.remove(id);
         }
         case 'replace': {
@@ -83,8 +104,7 @@ export function createMembership(
           if (!by) throw refused('the request does not specify the replacement member');
           const record = fromWire(by);
           await beforeRemoval(Number(id));
-          await enter(record);
-          await raft.changeMembership({ type: 'replace', id: Number(id), by: peer(record) }, options);
+          await admit(record, { type: 'replace', id: Number(id), by: peer(record) });
           return registry.remove(Number(id));
         }
         default:
