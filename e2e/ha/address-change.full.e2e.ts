@@ -66,7 +66,8 @@ beforeAll(async () => {
   const root = join(dir, 'root');
   await makeWorkerRoot(root);
   const hostFolders = [resolve(import.meta.dirname, '../..')];
-  machines = await MachineSet.create(join(dir, 'set'), { names: ['m1', 'm2', 'm3', 'w1'], root, hostFolders });
+  const options = { names: ['m1', 'm2', 'm3', 'w1'], root, hostFolders, losesUnsyncedWrites: true };
+  machines = await MachineSet.create(join(dir, 'set'), options);
   workerToken = /--token (worker\.\S+)/.exec(await trimast('m1', 'init', '--worker'))![1]!;
   await trimast('w1', 'join', addressOf(1), '--token', workerToken);
   const command = ['sh', '-c', 'echo serving; exec httpd -f -p 8080 -h /etc'];

@@ -50,6 +50,8 @@ async function install(machine: Machine): Promise<void> {
       `/etc/systemd/system/trimast-${unit}.service.d/disk.conf`,
       `[Service]\nEnvironment=${shim}\n`,
     );
+  // The shim and its drop-ins must survive the power failures. Trimast has written nothing yet.
+  await machine.must('sync', '--file-system', '/var/lib');
 }
 
 /**
@@ -73,7 +75,8 @@ beforeAll(async () => {
   await must(launcher, ['package', '--quick', '--version', '1.0', '--out', shared]);
   await buildTool('faults', shared);
   writeFaults(join(shared, 'faults'), { clockOffsetMs: 0, disk: { type: 'slow', syncMs } });
-  machines = await MachineSet.create(join(work, 'set'), { names, root, hostFolders: [shared], init: '/sbin/init' });
+  const options = { names, root, hostFolders: [shared], init: '/sbin/init', losesUnsyncedWrites: true };
+  machines = await MachineSet.create(join(work, 'set'), options);
   await Promise.all(machines.machines.map(install));
   const first = machines.get('m1');
   const line = joinLine(await first.must('trimast', 'init', '--worker'));

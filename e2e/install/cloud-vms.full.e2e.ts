@@ -71,7 +71,7 @@ beforeAll(async () => {
   const root = join(folder, 'root');
   await makeWorkerRoot(root);
   const options = { names: ['m1', 'm2', 'm3', 'w1'], root, hostFolders: [dirname(launcher), dirname(archive)] };
-  machines = await MachineSet.create(join(folder, 'set'), options);
+  machines = await MachineSet.create(join(folder, 'set'), { ...options, losesUnsyncedWrites: true });
   [m1, m2, m3, w1] = machines.machines as [Machine, Machine, Machine, Machine];
   nat = new Nat(machines);
   await nat.create();
@@ -191,13 +191,9 @@ test(
   async () => {
     const moved = '203.0.113.33';
     await nat.map(moved, m3);
-    await m3.must(
-      'sed',
-      '-i',
-      `s/${publicAddress(m3)}/${moved}/`,
-      '/etc/trimast/master.json',
-      '/etc/trimast/agent.json',
-    );
+    const files = ['/etc/trimast/master.json', '/etc/trimast/agent.json'];
+    await m3.must('sed', '-i', `s/${publicAddress(m3)}/${moved}/`, ...files);
+    await m3.must('sync', ...files, '/etc/trimast');
     await m3.powerOff();
     await m3.powerOn();
     await m3.daemon('trimast', ...trimastCommand, 'run');

@@ -107,7 +107,7 @@ beforeAll(async () => {
   const root = join(folder, 'root');
   await makeWorkerRoot(root);
   const options = { names: ['m1', 'm2', 'm3'], root, hostFolders: [dirname(launcher), dirname(archive)] };
-  machines = await MachineSet.create(join(folder, 'set'), options);
+  machines = await MachineSet.create(join(folder, 'set'), { ...options, losesUnsyncedWrites: true });
   const line = joinLine(await run(alive(), 'init', '--worker', '--virtual-address', virtual));
   for (const machine of machines.machines.slice(1)) await run(machine, ...line);
 }, 900_000);

@@ -28,7 +28,7 @@ async function serves(name: string, address: string): Promise<boolean> {
 }
 
 beforeAll(async () => {
-  machines = await makeMachines(folder, ['m4']);
+  machines = await makeMachines(folder, ['m4'], { losesUnsyncedWrites: true });
   await installMasters(machines, '--san', 'old.example', '--virtual-address', '192.168.50.100');
   writeFileSync(join(folder, 'ca.crt'), await machines.get('m1').must('cat', '/etc/trimast/pki/ca.crt'));
 }, 900_000);
@@ -68,7 +68,7 @@ test('a change of backup.to is refused if one master cannot use the destination'
   await machines.get('m3').must('sh', '-c', `mkdir -p ${dirname(backups)} && touch ${backups}`);
   const { stderr } = await attempt('m1', 'config', 'set', `backup.to=${backups}`);
   expect(stderr).toContain(`the settings were not changed: m3: backup.to ${backups} cannot be used`);
-  await machines.get('m3').must('rm', backups);
+  await machines.get('m3').must('sh', '-c', `rm ${backups} && sync ${dirname(backups)}`);
 }, 600_000);
 
 test('a master that was down applies a change of backup.to when it returns, and scheduled backups use the new destination', async () => {

@@ -79,7 +79,7 @@ beforeAll(async () => {
   // Debian creates this link when it configures the package. Host ports need it.
   symlinkSync('xtables-nft-multi', join(root, 'usr/sbin/iptables'));
   const hostFolders = [resolve(import.meta.dirname, '../..')];
-  machines = await MachineSet.create(join(folder, 'set'), { names, root, hostFolders });
+  machines = await MachineSet.create(join(folder, 'set'), { names, root, hostFolders, losesUnsyncedWrites: true });
   await run('m1', 'init', '--worker', '--virtual-address', virtual);
   const line = (await run('m1', 'token', 'create', '--master')).trim().split(' ').slice(1);
   for (const name of names.slice(1)) await run(name, ...line, '--worker');
