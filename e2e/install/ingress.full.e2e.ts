@@ -80,6 +80,26 @@ async function holder(): Promise<Machine> {
   });
 }
 
+/**
+ * Returns another machine whose master the holder's Traefik watches. Its loss is the hardest case, because no packet
+ * tells Traefik that the watch has died. A new Traefik pod picks a master at random.
+ */
+async function watchedMachine(): Promise<Machine> {
+  for (let attempt = 0; attempt < 15; attempt++) {
+    const serving = await holder();
+    const flows = await serving.must('conntrack', '-L', '-p', 'tcp', '--state', 'ESTABLISHED', '--dst-nat');
+    const isWatched = ({ address }: Machine) => new RegExp(`src=${address} dst=\\S+ sport=6443 `).test(flows);
+    const watched = machines.machines.find((one) => one !== serving && isWatched(one));
+    if (watched) return watched;
+    const namespace = ['-n', 'trimast-ingress'];
+    const pods: Pod[] = JSON.parse(await run(serving, 'get', 'pods', ...namespace, '-o', 'json')).items;
+    const { metadata } = pods.find(({ spec }) => spec?.nodeName === serving.name)!;
+    await run(serving, 'delete', 'pod', metadata!.name!, ...namespace, '--grace-period=1');
+    await settle();
+  }
+  throw new Error("the holder's Traefik never watched another machine's master");
+}
+
 async function underLoad(action: () => Promise<unknown>): Promise<SiteReport> {
   const load = join(import.meta.dirname, '../support/site-load.ts');
   const [program, ...args] = machines.asClient([
@@ -169,8 +189,7 @@ test('no request fails during trimast upgrade, which moves the virtual address',
 test.each(['another machine', 'the holder of the virtual address'])(
   'the site is back after %s loses power',
   async (which) => {
-    const holding = await holder();
-    const lost = which === 'another machine' ? machines.machines.findLast((one) => one !== holding)! : holding;
+    const lost = await (which === 'another machine' ? watchedMachine() : holder());
     let [offMs, noticedMs] = [0, 0];
     const { requests, failures, slowestMs } = await underLoad(async () => {
       // Unplugs the network first. Otherwise the kernel would close the killed processes' connections.
@@ -185,7 +204,7 @@ test.each(['another machine', 'the holder of the virtual address'])(
     const backMs = Math.max(offMs, ...failures.map(({ beganMs }) => beganMs)) - offMs;
     console.log(`back after ${backMs} ms; ${failures.length} of ${requests} failed, the slowest took ${slowestMs} ms`);
     expect(failures.filter(({ beganMs }) => beganMs > noticedMs)).toEqual([]);
-    if (lost === holding) return;
+    if (which !== 'another machine') return;
     await lost.powerOn();
     await lost.daemon('trimast', ...trimastCommand, 'run');
     await expect.poll(() => run(alive(), 'get', 'node', lost.name), slowly).toMatch(/ Ready/);
