@@ -84,3 +84,13 @@ function withExtra(own: readonly string[], extra: readonly string[]): string[] {
   const replaced = new Set(extra.map(nameOf));
   return [...own.filter((flag) => !replaced.has(nameOf(flag))), ...extra];
 }
+
+/**
+ * A master that loses power closes no connection. By default, client-go gives up its watches after 45 s of silence, and
+ * Traefik sends requests to that host's pods until then. These limits end the watches before a lost node is marked not
+ * ready.
+ */
+export const watchKeepalive = [
+  { name: 'HTTP2_READ_IDLE_TIMEOUT_SECONDS', value: '2' },
+  { name: 'HTTP2_PING_TIMEOUT_SECONDS', value: '5' },
+];

@@ -11,6 +11,7 @@ import {
   ports,
   terminationGraceSeconds,
   traefikArguments,
+  watchKeepalive,
   withoutRetries,
 } from './ingress-settings.ts';
 
@@ -52,7 +53,7 @@ export const ingress: BuiltInAddon = {
       expected: 'flags such as --log.level=DEBUG, separated by spaces',
     },
   },
-  render: (options) => manifests(options, traefikArguments),
+  render: (options) => manifests(options, traefikArguments, dynamicConfiguration, watchKeepalive),
   previous: { revision: 1, render: (options) => manifests(options, firstTraefikArguments) },
   manualUpdate: {
     effect: 'closes authentication bypasses in Traefik, allows 4 s to connect to a pod, and lets routes use retry@file',
@@ -61,7 +62,12 @@ export const ingress: BuiltInAddon = {
   },
 };
 
-function manifests(options: OptionValues, flags: typeof traefikArguments, dynamic = dynamicConfiguration): Manifest[] {
+function manifests(
+  options: OptionValues,
+  flags: typeof traefikArguments,
+  dynamic = dynamicConfiguration,
+  env?: typeof watchKeepalive,
+): Manifest[] {
   return [
     ...definitionsIn(readFileSync(new URL('../../api/generated/gateway-api-crds.json', import.meta.url), 'utf8')),
     ...definitionsIn(readFileSync(new URL('../../api/generated/traefik-crds.json', import.meta.url), 'utf8')),
@@ -69,7 +75,7 @@ function manifests(options: OptionValues, flags: typeof traefikArguments, dynami
     ...access,
     { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { 'trimast.yaml': JSON.stringify(dynamic) } },
     service,
-    daemonSet(options, flags),
+    daemonSet(options, flags, env),
     ingressClass(options),
     ...gateway,
     readinessRoute,
@@ -148,12 +154,17 @@ const readinessRoute: Manifest = {
   },
 };
 
-function daemonSet({ image, nodes, args = '' }: OptionValues, flags: typeof traefikArguments): Manifest {
+function daemonSet(
+  { image, nodes, args = '' }: OptionValues,
+  flags: typeof traefikArguments,
+  env: typeof watchKeepalive | undefined,
+): Manifest {
   const container = {
     name,
     image,
     command: ['traefik'],
     args: flags({ namespace, name }, configDirectory, args.split(/\s+/).filter(Boolean)),
+    ...(env && { env }),
     ports: Object.entries(ports).map(([port, containerPort]) => ({ name: port, containerPort })),
     // The Ingress and Gateway API providers start together with the probed CRD provider. Requiring two successes gives
     // them time to finish.
