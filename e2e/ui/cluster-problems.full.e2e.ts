@@ -1,6 +1,7 @@
 /** Causes real problems, and tests that `status`, `doctor`, the metric and the dashboard show them until they end. */
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { barriersEverywhere, openBrowser, signIn } from '../support/browser.ts';
@@ -43,6 +44,11 @@ test("a node's HostProblem condition is shown until it is removed", async () => 
 });
 
 test('a stopped master is counted, and without a quorum status and doctor still list the problems', async () => {
+  // A cluster serves the kind Addon only after its first add-on.
+  const manifest = join(cluster.dir, 'first-addon.json');
+  const metadata = { namespace: 'default', name: 'first' };
+  writeFileSync(manifest, JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata }));
+  await cluster.must('addon', 'enable', 'first', '-f', manifest);
   const addon = { apiVersion: 'addons.trimast.io/v1', kind: 'Addon', metadata: { name: 'unknown' }, spec: {} };
   await cluster.kubectl('create -f -', JSON.stringify(addon));
   await cluster.must('kill', 'master-3');
