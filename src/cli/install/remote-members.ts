@@ -32,7 +32,8 @@ export async function removeRemote(cluster: Elsewhere, name: string): Promise<vo
   const { record, active } = await findMember(cluster, name).catch(async (error) => {
     const registered = error instanceof CliError && error.exitCode === 2 && (await findRegistered(cluster, name));
     if (!registered) throw error;
-    return { record: { id: BigInt(registered.id), name: registered.name }, active: false };
+    // Its host may have a master that would keep trying to join.
+    return { record: { id: BigInt(registered.id), name: registered.name }, active: true };
   });
   await changeMembership(cluster, { case: 'remove', value: record!.id });
   say(`${record!.name} is no member any more.`);

@@ -29,15 +29,20 @@ export function isAdmittedMaster(
 /**
  * Revokes a master's certificate. Call it before removing the master: the revocation has no effect while the master is
  * a member, and a master that removes itself cannot write afterwards. A failure is only logged, because the cluster may
- * need the removal in order to recover.
+ * need the removal in order to recover. `registry` names the masters that have not finished joining.
  */
 export async function revokeMaster(
   revocations: Pick<Revocations, 'revoke'>,
   directory: Directory,
   id: number,
   logger: Pick<Logger, 'error'>,
+  registry?: Pick<MemberRegistry, 'get'>,
 ): Promise<void> {
-  const name = directory.list().find((member) => member.id === id)?.name;
+  const members = directory.list();
+  const registered = registry?.get(id)?.name;
+  // An attempt to replace a member has that member's name, and giving it up must not affect the member.
+  const joining = members.some((member) => member.name === registered) ? undefined : registered;
+  const name = members.find((member) => member.id === id)?.name ?? joining;
   if (!name) return;
   await revocations.revoke(identities.masterUserPrefix + name).catch(({ message: reason }: Error) => {
     logger.error(

@@ -22,6 +22,12 @@ export class MemberRegistry {
     return item && decode(item.value);
   }
 
+  /** Reads linearizably. */
+  async read(id: number): Promise<MemberRecord | undefined> {
+    await this.#store.linearizable();
+    return this.get(id);
+  }
+
   list(): MemberRecord[] {
     return this.#store.range({ key: prefix, end: prefixEnd(prefix) }).items.map(({ value }) => decode(value));
   }

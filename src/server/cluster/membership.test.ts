@@ -26,12 +26,16 @@ function setUp(...first: RaftMember[]) {
   let members = first;
   const changes: MembershipChange[] = [];
   const refused = new Set<MembershipChange['type']>();
+  const hooks: { before?: (change: MembershipChange) => Promise<void>; afterRefusal?: () => Promise<void> } = {};
   const raft = {
     members: () => members,
     async changeMembership(change: MembershipChange) {
+      await hooks.before?.(change);
       if (refused.has(change.type)) throw new ProposalError('refused', 'not now');
-      if (change.type === 'remove' && !members.some(({ id }) => id === change.id))
+      if (change.type === 'remove' && !members.some(({ id }) => id === change.id)) {
+        await hooks.afterRefusal?.();
         throw new ProposalError('refused', `there is no member ${change.id}`);
+      }
       changes.push(change);
       if (change.type === 'remove') members = members.filter(({ id }) => id !== change.id);
       if (change.type === 'add-learner') members = [...members, { ...change.member, learner: true }];
@@ -42,7 +46,7 @@ function setUp(...first: RaftMember[]) {
   const rejoined: string[] = [];
   const membership = createMembership(raft, registry, silentLogger, (name) => rejoined.push(name));
   const joining = () => joiningMasters(members, registry.list());
-  return { membership, registry, changes, rejoined, refused, joining };
+  return { membership, registry, changes, rejoined, refused, joining, hooks, raft };
 }
 
 test('a member that lost its data and requests to rejoin twice is removed and re-added once, and its stored key is discarded', async () => {
@@ -129,4 +133,55 @@ test("a master's earlier attempts to join do not reappear after its removal", as
     await registry.save(one, () => undefined);
   await membership.change(removal(4));
   expect(joining()).toEqual([{ id: 3, name: 'master-3', phase: 'registered' }]);
+});
+
+test.each([
+  ['timeout', ''],
+  ['refused', 'a2V5'],
+] as const)("a moved master's record keeps its key only if its removal is refused (%s)", async (code, publicKey) => {
+  const { membership, registry, hooks } = setUp(voter(1), { ...voter(2), address: 'old:3', disk: 'd2' });
+  await registry.save(record(2), () => undefined);
+  hooks.before = () => Promise.reject(new ProposalError(code, 'failed'));
+  await expect(membership.rejoin(2, 'empty', 'd2', record(2))).rejects.toThrow('failed');
+  expect(registry.get(2)?.publicKey).toBe(publicKey);
+});
+
+test('a join that is given up just before its addition does not become a member', async () => {
+  const { membership, registry, hooks, raft } = setUp(voter(1));
+  await registry.save(registration(2), () => undefined);
+  hooks.before = async ({ type }) => (type === 'add-learner' ? membership.change(removal(2)) : undefined);
+  await expect(membership.rejoin(2, 'empty', 'd2', record(2))).rejects.toThrow('member 2 is not known');
+  expect(raft.members()).toEqual([voter(1)]);
+});
+
+test('a join that finishes while it is given up does not stay a member', async () => {
+  const { membership, registry, hooks, raft } = setUp(voter(1));
+  await registry.save(registration(2), () => undefined);
+  hooks.afterRefusal = () => membership.rejoin(2, 'empty', 'd2', record(2));
+  await membership.change(removal(2));
+  expect(raft.members()).toEqual([voter(1)]);
+  expect(registry.list()).toEqual([]);
+});
+
+test("a joining master's record stays if its removal is refused for another reason", async () => {
+  const { membership, registry, refused } = setUp(voter(1));
+  await registry.save(registration(2), () => undefined);
+  refused.add('remove');
+  await expect(membership.change(removal(2))).rejects.toThrow('not now');
+  expect(registry.list()).toEqual([registration(2)]);
+});
+
+test('an addition of unknown outcome keeps the record', async () => {
+  const { membership, hooks, joining } = setUp(voter(1));
+  hooks.before = () => Promise.reject(new ProposalError('timeout', 'no response'));
+  const change = { case: 'addLearner' as const, value: toWire(record(2)) };
+  await expect(membership.change(create(ChangeMembershipRequestSchema, { change }))).rejects.toThrow('no response');
+  expect(joining()).toEqual([{ id: 2, name: 'master-2', phase: 'registered' }]);
+});
+
+test("a master's removal keeps a later attempt of its host to join", async () => {
+  const { membership, registry, joining } = setUp(voter(1), voter(2));
+  for (const one of [record(2), { ...registration(3), name: 'master-2' }]) await registry.save(one, () => undefined);
+  await membership.change(removal(2));
+  expect(joining()).toEqual([{ id: 3, name: 'master-2', phase: 'registered' }]);
 });

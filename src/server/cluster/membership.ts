@@ -39,14 +39,25 @@ export function createMembership(
   const find = (id: number): RaftMember | undefined => raft.members().find((member) => member.id === id);
 
   /** Stores an unsigned record, which discards any key known for this ID. */
-  const enter = async (record: MemberRecord): Promise<void> => {
+  const enter = async (record: MemberRecord, mustExist = false): Promise<void> => {
     checkRecord(record);
-    await registry.save({ ...record, publicKey: '', signature: '', sequence: 0 }, () => undefined);
+    const refuse = (known: MemberRecord | undefined) => (mustExist && !known ? notKnown(record.id) : undefined);
+    await registry.save({ ...record, publicKey: '', signature: '', sequence: 0 }, refuse);
   };
   const unfinished = () => registrations(raft.members(), registry.list());
   const isUnfinished = (id: number) => unfinished().some((record) => record.id === id);
   const isRefusal = (error: unknown): error is ProposalError =>
     error instanceof ProposalError && error.code === 'refused';
+  const isNoMember = (error: unknown) => isRefusal(error) && error.message.includes(unknownMemberRefusal);
+  /**
+   * Undoes an addition that overlapped with giving up the join. The removal calls it after deleting the record, and the
+   * join on finding the record deleted after its addition, so one of them sees the other.
+   */
+  const removeIfAdded = async (id: number): Promise<void> => {
+    await raft.changeMembership({ type: 'remove', id }, options).catch((error) => {
+      if (!isNoMember(error)) throw error;
+    });
+  };
   /** Deletes the record again if the change is refused. After any other failure, the change may still take effect. */
   const admit = async (record: MemberRecord, change: MembershipChange): Promise<void> => {
     const isNew = registry.get(record.id) === undefined;
@@ -67,7 +78,13 @@ export function createMembership(
    */
   const readmit = async (record: MemberRecord, disk: string): Promise<void> => {
     checkRecord(record);
-    await raft.changeMembership({ type: 'remove', id: record.id, lost: { address: record.raftAddress } }, options);
+    const removal = { type: 'remove', id: record.id, lost: { address: record.raftAddress } } as const;
+    await raft.changeMembership(removal, options).catch(async (error) => {
+      // A refusal may mean that the member still runs at its old address, so its record stays. After any other failure
+      // the removal may take effect, and the master must then be listed as joining.
+      if (!isRefusal(error)) await enter(record);
+      throw error;
+    });
     logger.info(
       { member: record.name, to: record.raftAddress },
       'a member has changed its Raft address while it was being rebuilt',
@@ -90,14 +107,17 @@ export function createMembership(
           return;
         case 'remove': {
           const id = Number(change.value);
+          const isJoining = isUnfinished(id);
           await beforeRemoval(id);
           await raft.changeMembership({ type: 'remove', id }, options).catch((error) => {
             // A master that has not finished joining has only its record. This replica may lag, so the leader decides.
-            if (!isRefusal(error) || !error.message.includes(unknownMemberRefusal) || !isUnfinished(id)) throw error;
+            if (!isJoining || !isNoMember(error)) throw error;
           });
           const record = registry.get(id);
           if (record) await forgetAttempts(record);
-          return registry.remove(id);
+          await registry.remove(id);
+          if (isJoining) await removeIfAdded(id);
+          return;
         }
         case 'replace': {
           const { id, by } = change.value;
@@ -144,8 +164,7 @@ export function createMembership(
       }
       if (member?.learner && !known && !now) return;
       const record = now ?? known;
-      if (!record || !(member ?? known))
-        throw refused(`member ${id} is not known: add it with "trimast member add", or "etcdctl member add"`);
+      if (!record || !(member ?? known)) throw refused(notKnown(id));
       checkRecord(record);
       if (entered) logger.info({ member: record.name, id }, 'a member that was added by its address is joining');
       else if (!member) logger.info({ member: record.name, id }, 'a previously registered member is joining');
@@ -156,12 +175,20 @@ export function createMembership(
         );
       if (entered && entered.id !== id) await raft.changeMembership({ type: 'remove', id: entered.id }, options);
       // Discards the stored identity key, because the member may have lost that too. Its certificate has identified it.
-      if (now) await enter(now);
+      if (now) await enter(now, !member);
       const promote = entered ? entered.promote === true : true;
       await takeInAnew(raft, { ...peer(record), ...(disk !== '' && { disk }) }, { ...options, promote });
+      if (!member && !(await registry.read(id))) {
+        await removeIfAdded(id);
+        throw refused(notKnown(id));
+      }
       if (member && !entered) onRejoin(record.name, reason);
     },
   };
+}
+
+function notKnown(id: number): string {
+  return `member ${id} is not known: add it with "trimast member add", or "etcdctl member add"`;
 }
 
 function checkRecord(record: MemberRecord): void {

@@ -91,7 +91,7 @@ export function followMembers(
   registry.watch(refresh, ending);
   directory.onChange(refresh);
   guardRaftPort(raft, revoked, systemClock, ending);
-  const revoke = (id: number) => revokeMaster(revocations, directory, id, logger);
+  const revoke = (id: number) => revokeMaster(revocations, directory, id, logger, registry);
   const membership = createMembership(raft, registry, logger, onRebuilding, revoke);
   const progress = createProgressWatch({ raft, logger, onStuck: onStateLost });
   const hashWatch = startHashWatch({
