@@ -18,6 +18,9 @@ test.each([
   ['const pauseMs = Math.min(maxMs, firstMs * 2 ** failures);', 'backoff.ts'],
   ['const pauseMs = FIRST_MS * Math.pow(2, failures);', 'backoff.ts'],
   ['pauseMs = Math.min(maxMs, pauseMs * 2);', 'backoff.ts'],
+  ['setInterval(() => void look(), everyMs);', 'run-periodically.ts'],
+  ['setInterval(() => look().catch(warn), everyMs);', 'run-periodically.ts'],
+  ['await writeFile(keyFile, pem, { mode: 0o600 });', 'durable-file.ts'],
   ['pauseMs *= 2;', 'backoff.ts'],
   ["import ipaddr from 'ipaddr.js';", 'ip-address.ts'],
   ["const [head, tail] = address.split('::');", 'ip-address.ts'],
@@ -32,6 +35,8 @@ test.each([
   ['src/a.ts', "import { setImmediate } from 'node:timers/promises';"],
   ['src/a.ts', 'const timer = setTimeout(giveUp, timeoutMs);'],
   ['src/a.ts', 'const maxBytes = 64 * 2 ** 20;'],
+  ['src/a.ts', 'setInterval(() => socket.ping(), everyMs);'],
+  ['src/a.ts', "await writeFile(mark, '', { flush: true });"],
   ['src/a.test.ts', spawning],
   ['src/lib/process/start-program.ts', spawning],
 ])('%s may contain %j', (file, source) => {

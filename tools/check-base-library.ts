@@ -1,6 +1,7 @@
 /**
- * Checks that production code in `src` uses the base library to run programs, sleep, back off and parse IP addresses,
- * so that each of these jobs has one behavior. It recognizes the usual ways of writing them, not every possible one.
+ * Checks that production code in `src` uses the base library to run programs, sleep, repeat a task, back off, write
+ * files and parse IP addresses, so that each of these jobs has one behavior. It recognizes the usual ways of writing
+ * them, not every possible one.
  */
 import { globSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -13,6 +14,8 @@ interface Rule {
 }
 
 const raftReason = 'keeps its own timing, which the simulator tests with fixed seeds';
+const kernelReason = 'writes a kernel setting';
+const bootReason = 'writes files that are not used after a reboot';
 
 const rules: readonly Rule[] = [
   {
@@ -28,6 +31,45 @@ const rules: readonly Rule[] = [
       /\bdelay\b[\w\s,]*\} from '[^']*\/backoff\.ts'/,
     ],
     exceptions: { 'src/raft/': raftReason },
+  },
+  {
+    problem:
+      'repeats an asynchronous task with setInterval, so runs can overlap: use src/lib/async/run-periodically.ts',
+    patterns: [/(?<!\.)\bsetInterval\((async |\(\) => (void |[\w.#]+\(\)\.(catch|then)\())/],
+    exceptions: {
+      'src/raft/': raftReason,
+      'src/server/quarantine/watchdog-thread.ts': 'must go on sampling while a report is being written',
+      'src/storage/local/temporary-snapshot.ts': 'a slow look at the disk must not delay the next one',
+      'src/node-agent/volume-jobs/restore-job.ts': 'only reports progress, and needs no order',
+    },
+  },
+  {
+    problem: 'writes a file without syncing it: use src/lib/fs/durable-file.ts, or pass `flush: true`',
+    patterns: [/(?<!\.)\bwriteFile(Sync)?\((?![^;]*(flush: true|\/proc\/sys\/))/],
+    exceptions: {
+      'src/lib/fs/durable-file.ts': 'the writer',
+      'src/chaos/report/': 'writes the report of a test run',
+      'src/cli/commands/doctor.ts': 'writes a support bundle',
+      'src/cli/host/member-program.ts': 'syncs the whole directory before renaming it',
+      'src/cli/install/host-settings.ts': kernelReason,
+      'src/cli/local-cluster/lock.ts': bootReason,
+      'src/cli/local-cluster/nat.ts': kernelReason,
+      'src/network/wireguard/device.ts': 'writes a throwaway key',
+      'src/network/wireguard/set-private-key.ts': 'writes a temporary copy',
+      'src/node-agent/cgroups/': kernelReason,
+      'src/node-agent/host/kernel-settings.ts': kernelReason,
+      'src/node-agent/host/memory-reservation.ts': kernelReason,
+      'src/node-agent/network/address-reservations.ts': 'restores the reservations of running sandboxes',
+      'src/node-agent/network/dns-addresses.ts': kernelReason,
+      'src/node-agent/network/forward-ipv6.ts': kernelReason,
+      'src/node-agent/volumes/':
+        "writes mount points, leases and the content of pods' volumes, which the agent recreates",
+      'src/raft/log-database.ts': 'writes an options file for RocksDB to read at once',
+      'src/raft/test-certificates.ts': 'is used only by tests',
+      'src/registry/blobs/epoch-files.ts': 'writes empty marker files',
+      'src/storage/local/copy-steps.ts': 'probes the file system',
+      'src/storage/local/write-tracker.ts': kernelReason,
+    },
   },
   {
     problem: 'has a backoff formula of its own: use src/lib/async/backoff.ts',
