@@ -40,7 +40,7 @@ test('waitFor gives up after the timeout on a host with idle CPU time', async ()
 test('waitFor waits longer for a service on a busy host, and says so', async () => {
   expect(await waitOnHost(200_000, Infinity)).toMatchObject({
     outcome: 'ready',
-    notes: ["still waiting after 120 s, because this host's CPUs are busy: it is starting"],
+    notes: ["still waiting after 120 s, because this host's CPUs or disks are busy: it is starting"],
   });
 });
 

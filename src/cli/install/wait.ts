@@ -9,7 +9,7 @@ const quickPollMs = 100;
 /** After this time, polls are rarer, because they take CPU time from the service that is starting. */
 const quickPhaseMs = 10_000;
 const slowPollMs = 1_000;
-/** A host is busy if less than this share of one CPU is idle. */
+/** A host is busy if less than this share of one CPU is idle. Waiting for a disk does not count as idle. */
 const minIdleShare = 0.1;
 /** The most timeouts that a busy host gets. */
 const maxRounds = 5;
@@ -59,7 +59,7 @@ export async function waitFor<T>(
     const waitedSeconds = (round * timeoutMs) / 1000;
     const isBusy = idleMs() - idleBeforeMs < minIdleShare * timeoutMs;
     if (!isBusy || round === maxRounds) throw new CliError(await failure(reason, waitedSeconds));
-    note(`still waiting after ${waitedSeconds} s, because this host's CPUs are busy: ${reason}`);
+    note(`still waiting after ${waitedSeconds} s, because this host's CPUs or disks are busy: ${reason}`);
     idleBeforeMs = idleMs();
   }
   return result;
