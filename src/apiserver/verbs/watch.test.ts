@@ -148,3 +148,25 @@ test('watchers of one name share a batch, and get nothing if another of their se
   first.close();
   expect(first.live?.finished).toBe(true);
 });
+
+test.each(['deletion', 'change'])(
+  'a watch expires if compaction has removed what precedes its first %s',
+  async (what) => {
+    const { api, client, store } = await createTestApi();
+    const created = await client.create(resources.configMaps, configMap('a'));
+    if (what === 'deletion') await client.delete(resources.configMaps, { namespace: 'default', name: 'a' });
+    else await client.update(resources.configMaps, { ...created, data: { changed: 'yes' } });
+    await store.compact(store.revision);
+    await client.create(resources.configMaps, configMap('b'));
+    const stream = await api.watch({ user: admin }, target, { resourceVersion: created.metadata!.resourceVersion! });
+    expect(await take(stream, 2)).toEqual(['ERROR Expired']);
+  },
+);
+
+test('a watch from just before the compacted revision works if that revision is a creation', async () => {
+  const { api, client, store } = await createTestApi();
+  const resourceVersion = String(store.revision);
+  await client.create(resources.configMaps, configMap('a'));
+  await store.compact(store.revision);
+  expect(await take(await api.watch({ user: admin }, target, { resourceVersion }), 1)).toEqual(['ADDED a']);
+});

@@ -2,12 +2,14 @@
  * Watches a collection or a single object. See Kubernetes API concepts, "Efficient detection of changes" and "Streaming
  * lists". The consumer pulls batches from a bounded queue. If the queue overflows, the watch ends.
  */
+
 import { setMaxListeners } from 'node:events';
 import { getHeapStatistics } from 'node:v8';
 import type { ResourceDefinition } from '../../api/definition.ts';
 import { invalid } from '../../api/meta/field-error.ts';
 import { ApiError } from '../../api/status.ts';
 import type { KubernetesObject } from '../../api/types.ts';
+import { lacksPrevious } from '../../store/lacks-previous.ts';
 import { StoreError, type WatchEvent as StoreEvent } from '../../store/types.ts';
 import type { ApiCore } from '../core.ts';
 import { readable, readableAll } from '../custom-resources/stored-form.ts';
@@ -134,14 +136,15 @@ export async function watchObjects(
     const watch = core.store.watch(
       { ...range, startRevision: revision + 1 },
       {
-        onEvents: (events) =>
-          queue.push(
-            filter.shown
-              ? translate(events, undefined, true)
-              : matches
-                ? translate(events, matches)
-                : untouched(events),
-          ),
+        onEvents: (events) => {
+          const first = events[0]!.current.modRevision;
+          // Without the previous state, a deletion cannot be reported, so the client must list again.
+          if (first <= core.store.compactedRevision && events.some(lacksPrevious)) {
+            queue.push([{ type: 'ERROR', error: tooOld(first - 1, core.store.compactedRevision) }]);
+            queue.finish();
+          } else if (filter.shown) queue.push(translate(events, undefined, true));
+          else queue.push(matches ? translate(events, matches) : untouched(events));
+        },
         onClose: (error) => queue.end(error),
       },
     );

@@ -2,6 +2,7 @@
  * Tracks the estimated memory cost of all API objects in this replica, and their count and size by kind. A watch keeps
  * it current. No value is decoded.
  */
+import { lacksPrevious } from '../../store/lacks-previous.ts';
 import { type KeyValue, prefixEnd, type Store } from '../../store/types.ts';
 import { type Cost, kindOfKey, objectCost, objectsPrefix } from './object-cost.ts';
 
@@ -29,17 +30,22 @@ export class ObjectCensus implements Cost {
       for (const item of items) this.#count(item, 1);
       key = items.length === pageSize ? `${items.at(-1)!.key}\0` : undefined;
     }
-    store.watch(
+    const recount = () => queueMicrotask(() => this.follow(store));
+    const watch = store.watch(
       { key: objectsPrefix, end },
       {
         onEvents: (events) => {
+          if (events.some(lacksPrevious)) {
+            watch.cancel();
+            return recount();
+          }
           for (const { type, current, previous } of events) {
             if (previous) this.#count(previous, -1);
             if (type === 'put') this.#count(current, 1);
           }
         },
         // Counts again from scratch when the watch closes, for example because a snapshot replaces the state.
-        onClose: () => queueMicrotask(() => this.follow(store)),
+        onClose: recount,
       },
     );
   }
