@@ -33,7 +33,7 @@ import { writeTurn } from '../write-turn.ts';
 /** The number of names tried for one generateName, as in Kubernetes. */
 const maxGeneratedNames = 8;
 
-/** The maximum number of attempts if the namespace is recreated, or quotas or allocations change, during a create. */
+/** The maximum number of attempts if the namespace, quotas or allocations change during a create. */
 const maxRaces = 32;
 
 export interface CreateOptions extends WriteRequestOptions {
@@ -164,9 +164,9 @@ export async function insert(
     for (let attempt = 1; ; attempt++) {
       const compare: Compare[] = [{ key, target: 'version', operator: '=', operand: 0 }];
       if (namespace !== undefined) {
-        // The transaction checks that the namespace still exists, so nothing is created in a deleted one.
+        // The transaction checks that the namespace is unchanged, so nothing is created once its deletion has begun.
         const inside = await usableNamespace(core, context, definition, namespace, name);
-        compare.push({ key: inside.key, target: 'createRevision', operator: '=', operand: inside.createRevision });
+        compare.push({ key: inside.key, target: 'modRevision', operator: '=', operand: inside.modRevision });
       }
       const charged = await charge?.plan();
       let allocated: Allocated;
@@ -199,8 +199,7 @@ export async function insert(
       if (result.succeeded) return { key, value, revision: result.revision };
       const [existing] = result.results;
       if (existing?.type === 'range' && existing.items.length > 0) throw alreadyExists(definition, name);
-      if (attempt >= maxRaces)
-        throw charge || part ? race(definition, name) : notFound(resources.namespaces, namespace ?? '');
+      if (attempt >= maxRaces) throw race(definition, name);
       await current();
     }
   } finally {

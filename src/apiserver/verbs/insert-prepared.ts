@@ -21,7 +21,7 @@ export interface Prepared {
   readonly object?: KubernetesObject | undefined;
 }
 
-/** Writes the object. Returns undefined if the name is taken, or the namespace was deleted or recreated. */
+/** Writes the object. Returns undefined if the name is taken, or the namespace has changed. */
 export async function insertPrepared(
   core: ApiCore,
   context: RequestContext,
@@ -31,7 +31,7 @@ export async function insertPrepared(
   if (object) noteWritten(key, value, object);
   const compare: Compare[] = [
     { key, target: 'version', operator: '=', operand: 0 },
-    { key: inside.key, target: 'createRevision', operator: '=', operand: inside.createRevision },
+    { key: inside.key, target: 'modRevision', operator: '=', operand: inside.modRevision },
   ];
   const transaction = { compare, success: [{ type: 'put', key, value }] as const };
   const { succeeded, revision } = await withStoreErrors(() =>
