@@ -114,6 +114,7 @@ class Attacher {
           secrets: await this.#drivers.secret(name, namespace),
           volumeContext: csi!.volumeAttributes ?? {},
         },
+        () => confirm(this.#client, resources.volumeAttachments, attachment, (present) => !isDeleting(present)),
       );
       attachmentMetadata = answer.publishContext;
     }
@@ -145,8 +146,9 @@ class Attacher {
       const where = this.#places(driver, nodeName, volume);
       // Confirm that this VolumeAttachment still exists. A later one for the same volume and node has the same name,
       // and may be in use.
-      if (!(await confirm(this.#client, resources.volumeAttachments, attachment, isDeleting))) return false;
-      await this.#drivers.ask(driver, where, Controller.method.controllerUnpublishVolume, request);
+      const isWanted = () => confirm(this.#client, resources.volumeAttachments, attachment, isDeleting);
+      if (!(await isWanted())) return false;
+      await this.#drivers.ask(driver, where, Controller.method.controllerUnpublishVolume, request, isWanted);
     }
     const finalizer = finalizerOf(attachment);
     await this.#change(attachment, (current) => {

@@ -74,3 +74,27 @@ it('reports a driver error on the VolumeAttachment and the pod', async () => {
     events().includes('AttachVolume.Attach failed for volume "pv" : rpc error: code = Internal desc = no cable'),
   );
 });
+
+it('does not repeat a detach through another node once the VolumeAttachment is gone', async () => {
+  await h.client.until(() => attachments()[0]?.status?.attached === true);
+  // While the first call hangs, the next leader finishes the detach.
+  storage.answers.ControllerUnpublishVolume = (request) => {
+    h.client.remove(resources.volumeAttachments, { name: attachments()[0]!.metadata!.name! });
+    return FakeStorage.refuse(14, 'the node does not respond')(request);
+  };
+  h.client.remove(resources.pods, { namespace: 'default', name: 'web' });
+  await h.client.until(() => attachments().length === 0);
+  await h.client.idle();
+  expect(storage.methods).toEqual(['ControllerPublishVolume', 'ControllerUnpublishVolume']);
+});
+
+it('does not repeat an attach through another node once the VolumeAttachment is gone', async () => {
+  storage.answers.ControllerPublishVolume = (request) => {
+    h.client.remove(resources.pods, { namespace: 'default', name: 'web' });
+    h.client.remove(resources.volumeAttachments, { name: attachments()[0]!.metadata!.name! });
+    return FakeStorage.refuse(14, 'the node does not respond')(request);
+  };
+  await h.client.until(() => storage.calls.length > 0);
+  await h.client.idle();
+  expect(storage.methods).toEqual(['ControllerPublishVolume']);
+});

@@ -108,19 +108,22 @@ export class Drivers {
   }
 
   /**
-   * Calls the driver on each of `places` in turn, until one responds.
+   * Calls the driver on each of `places` in turn, until one responds. A call may hang while the next leader finishes
+   * the work, so `isWanted` is asked before each further one.
    *
    * @throws RpcError the driver's error
-   * @throws Error if `places` is empty, none of them responds, or leadership has ended
+   * @throws Error if `places` is empty, none of them responds, the call is no longer wanted, or leadership has ended
    */
   async ask<I extends DescMessage, O extends DescMessage>(
     driver: string,
     places: readonly DriverPlace[],
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
+    isWanted?: () => Promise<boolean>,
   ): Promise<MessageShape<O>> {
     let failure: unknown = new Error(`driver "${driver}" is not available on any suitable node`);
-    for (const { node } of places) {
+    for (const [attempt, { node }] of places.entries()) {
+      if (attempt > 0 && isWanted && !(await isWanted())) break;
       // Stop if leadership has ended: a deposed leader must not recreate volumes that its successor has cleaned up.
       this.#context.signal.throwIfAborted();
       try {
