@@ -25,7 +25,8 @@ export function isRegistered(current: Node | undefined, hello: Node): boolean {
 }
 
 /**
- * Creates the Node if it does not exist, and updates it from the Hello.
+ * Creates the Node if it does not exist, and updates it from the Hello. It is created only while `isHeard` holds, so
+ * that a Hello which is still being retried does not bring back the deleted Node of a machine that is off.
  *
  * @throws ApiError for a permanent failure
  */
@@ -33,11 +34,13 @@ export async function registerNode(
   client: ApiClient,
   name: string,
   hello: Node,
-  options: RetryOptions,
+  options: RetryOptions & { readonly isHeard?: () => boolean },
   fence?: SessionFence,
 ): Promise<void> {
   await retry(options, async () => {
-    const current = (await find(client, name)) ?? (await create(client, name, hello));
+    const found = await find(client, name);
+    if (!found && options.isHeard?.() === false) throw new Error(`node "${name}" has been silent since its Hello`);
+    const current = found ?? (await create(client, name, hello));
     const labelled = await label(client, current, hello);
     fence?.inherit(labelled);
     if (changesStatus(labelled, hello.status))

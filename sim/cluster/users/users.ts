@@ -183,9 +183,12 @@ export class Users extends Host {
     const taint = (isPresent: boolean) => this.insist(() => this.setTaint(name, outOfService, isPresent), 'NotFound');
     this.#run(async () => {
       await sleep(prng.integer(0, 15_000));
-      const node = history.get(resources.nodes, name);
-      if (how === 'out of service') await taint(true);
-      else if (node) await this.insist(() => this.delete(resources.nodes, node), 'NotFound');
+      // Looks the Node up for each attempt, because a late Hello may have created it again.
+      const remove = async () => {
+        const node = history.get(resources.nodes, name);
+        if (node) await this.delete(resources.nodes, node);
+      };
+      await (how === 'out of service' ? taint(true) : this.insist(remove, 'NotFound'));
       await sleep(prng.integer(5_000, 30_000));
       if (how === 'out of service') await taint(false);
       repaired();
