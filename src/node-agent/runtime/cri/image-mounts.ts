@@ -9,6 +9,7 @@ import * as grpc from '@grpc/grpc-js';
 import { type Mount, Snapshots } from '../../../gen/containerd/services/snapshots/v1/snapshots_pb.ts';
 import { ImageService, RuntimeService } from '../../../gen/runtime/v1/api_pb.ts';
 import { runProgram } from '../../../lib/process/run-program.ts';
+import { unless } from '../../images/unpack-image.ts';
 import { containerdClient, grpcCode } from '../containerd-client.ts';
 
 const CALL_TIMEOUT_MS = 10_000;
@@ -47,7 +48,8 @@ export function createImageMounts(socket: string): MountImage {
           await runProgram('mount', mountArguments(near, target), { timeoutMs: CALL_TIMEOUT_MS, cwd: folder, env });
         }
       } finally {
-        await snapshots.unary(Snapshots.method.remove, view, limit());
+        // No lease holds the view, so containerd's garbage collection may have removed it already.
+        await snapshots.unary(Snapshots.method.remove, view, limit()).catch(unless(grpc.status.NOT_FOUND));
       }
     } finally {
       for (const client of [images, runtime, snapshots]) client.close();
