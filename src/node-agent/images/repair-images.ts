@@ -1,183 +1,156 @@
 /**
  * Repairs what a power cut has left of a pull. containerd trusts its records, so it would fail every later pull of a
- * lost blob, and run containers from a layer with empty files. Nothing is changed without proof:
+ * lost blob, and run containers from a layer with empty files.
  *
- * - A layer is unpacked again from its blob, and its files are replaced if the digests of the two trees differ.
- * - A layer whose directory or blob file is lost is removed, so that the next pull fetches it. The blob was written
- *   first, so the layer's files did not reach the disk either.
- * - The record of a blob whose file is lost is deleted. This comes last, because it is the proof for the layers.
+ * 1. Each layer in doubt is unpacked again from its blob, and its files are replaced if they differ or are lost.
+ *    Without a blob, the layer is removed, unless a container has files on top of it.
+ * 2. The record of an image that can no longer be unpacked is deleted, so that the image is pulled again.
+ * 3. The record of a blob whose file is lost is deleted. This comes last, because it is the proof for the other steps.
  */
-import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { timestampMs } from '@bufbuild/protobuf/wkt';
 import * as grpc from '@grpc/grpc-js';
 import { Content } from '../../gen/containerd/services/content/v1/content_pb.ts';
 import { Diff } from '../../gen/containerd/services/diff/v1/diff_pb.ts';
+import { Images } from '../../gen/containerd/services/images/v1/images_pb.ts';
 import { type Info, Kind, Snapshots } from '../../gen/containerd/services/snapshots/v1/snapshots_pb.ts';
-import { renameDurably } from '../../lib/fs/durable-file.ts';
-import { syncTree } from '../../lib/fs/sync-tree.ts';
-import { treeDigest } from '../../lib/fs/tree-digest.ts';
+import { ImageService } from '../../gen/runtime/v1/api_pb.ts';
+import { waitUntil } from '../../lib/async/poll.ts';
 import type { GrpcClient } from '../../lib/grpc/service.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { containerdClient, grpcCode } from '../runtime/containerd-client.ts';
-import type { Descriptor } from './image-archive.ts';
 import { underLease } from './lease.ts';
-import { forgetBlob, isFileLost } from './lost-blobs.ts';
-import { chainIds, layerDirectory, snapshotter, unless } from './unpack-image.ts';
+import { forgetBlob } from './lost-blobs.ts';
+import { directoryOf, type LayerClients, refuseIfMounted, removeSnapshot, restoreLayer } from './repair-layer.ts';
+import { listed, readStoredImages, type StoredImage, type StoredImages } from './stored-images.ts';
+import { snapshotter, unless } from './unpack-image.ts';
 
 const callTimeoutMs = 120_000;
-const applyTimeoutMs = 30 * 60_000;
-/** containerd puts this label on each image manifest. */
-const configLabel = 'containerd.io/gc.ref.content.config';
+/** containerd's CRI service notices a deleted image asynchronously, usually within milliseconds. */
+const criDelay = { intervalMs: 20, timeoutMs: 5_000 };
 /** The names of the snapshots into which containerd and the agent unpack, and of the agent's views. */
 const temporarySnapshot = /^(extract|trimast)-/;
 
-const within = (ms: number) => ({ deadline: Date.now() + ms });
+const limit = () => ({ deadline: Date.now() + callTimeoutMs });
+const committedMs = ({ createdAt }: Info) => timestampMs(createdAt!);
 
-interface Clients {
+interface Clients extends LayerClients {
   readonly content: GrpcClient<typeof Content>;
-  readonly snapshots: GrpcClient<typeof Snapshots>;
-  readonly diff: GrpcClient<typeof Diff>;
+  readonly images: GrpcClient<typeof Images>;
+  readonly cri: GrpcClient<typeof ImageService>;
 }
 
-/** A blob from which a layer can be unpacked. */
-interface Source {
-  readonly chainId: string;
-  readonly diffId: string;
-  readonly blob: Descriptor;
+export interface Repair {
+  /** The layers that were committed since this time are checked. */
+  readonly sinceMs: number;
+  /** So are these, which an earlier repair could not verify. */
+  readonly layers: ReadonlySet<string>;
+  /** Must durably store the layers that remain unverified, which map to the reason. */
+  save(unverified: ReadonlyMap<string, string>): Promise<void>;
+  readonly logger: Logger;
 }
 
 /**
- * Checks all blobs, and the layers that were committed since `sinceMs`. No container may run meanwhile. A layer that
- * cannot be repaired is logged and left, so that it does not keep other images from use.
- * @throws Error when containerd does not respond
+ * Nothing may mount the layers meanwhile. A layer that cannot be repaired does not keep the others from being checked.
+ * @throws Error when containerd does not respond or cannot delete a record, or `save` fails
  */
-export function repairImages(socket: string, sinceMs: number, logger: Logger): Promise<void> {
+export function repairImages(socket: string, repair: Repair): Promise<void> {
   return underLease(socket, async (leaseId) => {
     const clients = {
       content: containerdClient(Content, socket, { leaseId }),
       snapshots: containerdClient(Snapshots, socket, { leaseId }),
       diff: containerdClient(Diff, socket, { leaseId }),
+      images: containerdClient(Images, socket),
+      cri: containerdClient(ImageService, socket),
     };
     try {
-      await repair(clients, sinceMs, logger);
+      const stored = await readStoredImages(clients.content, clients.images, repair.logger);
+      const { removed, unverified } = await repairLayers(clients, stored, repair);
+      await removeBrokenImages(clients, stored, removed.union(repair.layers), repair.logger);
+      await repair.save(unverified);
+      for (const digest of stored.lost) {
+        repair.logger.warn({ digest }, 'deleting the record of an image blob that was lost in a power cut');
+        await forgetBlob(clients.content, digest);
+      }
     } finally {
       for (const client of Object.values(clients)) client.close();
     }
   });
 }
 
-async function repair(clients: Clients, sinceMs: number, logger: Logger): Promise<void> {
-  const { content, snapshots } = clients;
-  const logFailure = (subject: object) => (err: unknown) => {
-    if (grpcCode(err) === grpc.status.UNAVAILABLE) throw err;
-    logger.error({ err, ...subject }, 'cannot check or repair an image after a power cut; remove it if its pods fail');
-  };
-  const blobs = await listed(content.serverStream(Content.method.list, {}, within(callTimeoutMs)));
-  const [stored, lost] = [new Set<string>(), new Set<string>()];
-  for (const { digest } of blobs)
-    await isFileLost(content, digest).then((isLost) => (isLost ? lost : stored).add(digest), logFailure({ digest }));
-  const sources: Source[] = [];
-  for (const { digest, labels } of blobs)
-    if (stored.has(digest) && stored.has(labels[configLabel] ?? ''))
-      await sourcesOf(content, digest).then((found) => sources.push(...found), logFailure({ digest }));
-
-  // containerd rejects the request if it does not have this snapshotter.
-  const all = await listed(snapshots.serverStream(Snapshots.method.list, { snapshotter }, within(callTimeoutMs))).catch(
-    unless(grpc.status.INVALID_ARGUMENT),
-  );
+async function repairLayers(clients: Clients, stored: StoredImages, repair: Repair) {
+  const { sinceMs, layers, logger } = repair;
+  const all = await listSnapshots(clients);
   const removed = new Set<string>();
+  const unverified = new Map<string, string>();
 
-  async function repairLayer(layer: Info): Promise<void> {
-    const own = sources.filter(({ chainId }) => chainId === layer.name);
-    const source = own.find(({ blob }) => stored.has(blob.digest));
+  async function repairLayer(layer: Info, users: readonly StoredImage[], log: Logger): Promise<void> {
+    const source = stored.sources.get(layer.name);
     const directory = await directoryOf(clients, layer);
-    if (directory === undefined || (!source && own.some(({ blob }) => lost.has(blob.digest)))) {
-      for (const key of withDescendants(layer, all!).filter((name) => !removed.has(name))) {
+    if (source) {
+      if (unverified.has(layer.parent)) throw new Error(unverified.get(layer.parent));
+      if (await restoreLayer(clients, layer, source, directory))
+        log.warn('restored the files of an image layer that was damaged in a power cut');
+    } else if (!layers.has(layer.name) && existsSync(directory) && users.some(({ hasLostBlob }) => !hasLostBlob)) {
+      // Nothing points to damage: containerd can be configured to discard a blob once it is unpacked.
+      log.warn('cannot check an image layer without its blob; remove the image if its pods fail');
+    } else {
+      const keys = withDescendants(layer, all).filter((key) => !removed.has(key));
+      await refuseIfMounted(directory);
+      for (const key of keys) {
         await removeSnapshot(clients, key);
         removed.add(key);
       }
-      logger.warn({ layer: layer.name }, 'removed an image layer that was lost in a power cut');
-    } else if (!source) {
-      throw new Error('containerd does not have the blob of this layer');
-    } else if (await replaceIfDifferent(clients, layer, source, directory)) {
-      logger.warn({ layer: layer.name }, 'restored the files of an image layer that was damaged in a power cut');
+      log.warn('removed an image layer whose blob was lost in a power cut');
     }
   }
 
+  const isInDoubt = (one: Info) => one.kind === Kind.COMMITTED && (committedMs(one) >= sinceMs || layers.has(one.name));
   // A layer is committed after its parent, on which it is unpacked.
-  const committedMs = ({ createdAt }: Info) => timestampMs(createdAt!);
-  const recent = (all ?? []).filter((one) => one.kind === Kind.COMMITTED && committedMs(one) >= sinceMs);
-  for (const layer of recent.sort((a, b) => committedMs(a) - committedMs(b)))
-    if (!removed.has(layer.name)) await repairLayer(layer).catch(logFailure({ layer: layer.name }));
-  for (const digest of lost) {
-    logger.warn({ digest }, 'deleting the record of an image blob that was lost in a power cut');
-    await forgetBlob(content, digest).catch(logFailure({ digest }));
-  }
-}
-
-async function listed<Item>(pages: AsyncIterable<{ info: Item[] }>): Promise<Item[]> {
-  return (await Array.fromAsync(pages)).flatMap(({ info }) => info);
-}
-
-async function sourcesOf(content: Clients['content'], manifestDigest: string): Promise<Source[]> {
-  const readJson = async (digest: string) => {
-    const parts = await Array.fromAsync(content.serverStream(Content.method.read, { digest }, within(callTimeoutMs)));
-    return JSON.parse(Buffer.concat(parts.map(({ data }) => data)).toString());
-  };
-  const { config, layers = [] }: { config: Descriptor; layers?: Descriptor[] } = await readJson(manifestDigest);
-  const diffIds: string[] = (await readJson(config.digest)).rootfs?.diff_ids ?? [];
-  if (diffIds.length !== layers.length) return [];
-  return chainIds(diffIds).map((chainId, at) => ({ chainId, diffId: diffIds[at]!, blob: layers[at]! }));
-}
-
-/** Returns undefined if the layer's directory is lost. */
-async function directoryOf(clients: Clients, { name: parent }: Info): Promise<string | undefined> {
-  const key = `trimast-${randomUUID()}`;
-  const view = await clients.snapshots
-    .unary(Snapshots.method.view, { snapshotter, key, parent }, within(callTimeoutMs))
-    .catch((error: Error) => {
-      if (!/failed to stat parent: .*no such file or directory/.test(error.message)) throw error;
-      return undefined;
+  for (const layer of all.filter(isInDoubt).sort((a, b) => committedMs(a) - committedMs(b))) {
+    if (removed.has(layer.name)) continue;
+    const users = stored.images.filter(({ chains }) => chains.flat().includes(layer.name));
+    const log = logger.child({ layer: layer.name, images: users.map(({ name }) => name) });
+    await repairLayer(layer, users, log).catch((err: Error) => {
+      if (grpcCode(err) === grpc.status.UNAVAILABLE) throw err;
+      unverified.set(layer.name, err.message);
+      log.error({ err }, 'cannot check or repair an image layer after a power cut; will retry before it is used');
     });
-  if (!view) return undefined;
-  await removeSnapshot(clients, key);
-  const directory = layerDirectory(view.mounts);
-  return existsSync(directory) ? directory : undefined;
+  }
+  return { removed, unverified };
 }
 
-async function replaceIfDifferent(clients: Clients, layer: Info, source: Source, directory: string): Promise<boolean> {
-  const key = `trimast-unpack-${randomUUID()}`;
-  const request = { snapshotter, key, parent: layer.parent };
-  const { mounts } = await clients.snapshots.unary(Snapshots.method.prepare, request, within(callTimeoutMs));
-  try {
-    const { mediaType, digest, size } = source.blob;
-    const diff = { mediaType, digest, size: BigInt(size) };
-    const { applied } = await clients.diff.unary(Diff.method.apply, { diff, mounts }, within(applyTimeoutMs));
-    if (applied?.digest !== source.diffId) throw new Error(`the blob ${digest} does not have the layer's content`);
-    const fresh = layerDirectory(mounts);
-    if ((await treeDigest(fresh)) === (await treeDigest(directory))) return false;
-    await syncTree(fresh);
-    // The snapshot itself must stay, because stopped containers may refer to it. The damaged files go with the
-    // temporary snapshot.
-    await renameDurably(directory, `${fresh}.damaged`);
-    await renameDurably(fresh, directory);
-    return true;
-  } finally {
-    await removeSnapshot(clients, key);
+/** An image is broken if it is not fully unpacked, and has lost a blob or needs one of `layers` that has none. */
+async function removeBrokenImages(
+  clients: Clients,
+  { images, sources }: StoredImages,
+  layers: ReadonlySet<string>,
+  logger: Logger,
+): Promise<void> {
+  const present = new Set((await listSnapshots(clients)).map(({ name }) => name));
+  const isGone = (layer: string) => layers.has(layer) && !present.has(layer) && !sources.has(layer);
+  for (const { name, hasLostBlob, chains } of images) {
+    const isUnpacked = chains.some((chain) => present.has(chain.at(-1)!));
+    if (isUnpacked || !(hasLostBlob || chains.flat().some(isGone))) continue;
+    logger.warn({ image: name }, 'removing an image that was lost in a power cut; it must be pulled or imported again');
+    // CRI's own removal would also delete intact images that have the same ID.
+    await clients.images.unary(Images.method.delete, { name }, limit()).catch(unless(grpc.status.NOT_FOUND));
+    const status = () => clients.cri.unary(ImageService.method.imageStatus, { image: { image: name } }, limit());
+    // An ID stays known for as long as any of its names does.
+    if (!name.startsWith('sha256:')) await waitUntil(async () => !(await status()).image, criDelay);
   }
+}
+
+async function listSnapshots({ snapshots }: Clients): Promise<Info[]> {
+  const pages = snapshots.serverStream(Snapshots.method.list, { snapshotter }, limit());
+  // containerd rejects the request if it does not have this snapshotter.
+  return (await listed<Info>(pages).catch(unless(grpc.status.INVALID_ARGUMENT))) ?? [];
 }
 
 /** Returns the names, children first. @throws Error if a container has files on top of the layer */
 function withDescendants(snapshot: Info, all: readonly Info[]): string[] {
   const { name, kind } = snapshot;
   if (kind !== Kind.COMMITTED && !temporarySnapshot.test(name))
-    throw new Error(`the layer is lost, but the container ${name} uses it`);
+    throw new Error(`the layer's blob is lost, and the container ${name} has files on top of it; delete its pod`);
   return [...all.filter(({ parent }) => parent === name).flatMap((child) => withDescendants(child, all)), name];
-}
-
-async function removeSnapshot({ snapshots }: Clients, key: string): Promise<void> {
-  await snapshots
-    .unary(Snapshots.method.remove, { snapshotter, key }, within(callTimeoutMs))
-    .catch(unless(grpc.status.NOT_FOUND));
 }

@@ -14,8 +14,7 @@ import { MAX_PODS } from '../node/machine.ts';
 import { parseTaints } from '../node/registration.ts';
 import { type NodeAgent, type NodeAgentOptions, startNodeAgent } from '../node-agent.ts';
 import type { HostDns } from '../pod/host-dns.ts';
-import { createCriRuntime } from '../runtime/cri/cri-runtime.ts';
-import { createImageMounts } from '../runtime/cri/image-mounts.ts';
+import { type ContainerdRuntime, createCriRuntime } from '../runtime/cri/cri-runtime.ts';
 import type { RevocationList } from '../session/revocation-list.ts';
 import type { Disks } from '../volumes/disks.ts';
 import { createDiskStorage } from '../volumes/pod-storage.ts';
@@ -43,13 +42,14 @@ export async function startNode(context: StartContext, parts: NodeParts): Promis
   const { socket, podLogsDir } = runtime;
   const { cgroups, policy, podPidsLimit, kubelet, volumeLeases, drivers, logs, hostDns, networking } = parts;
   const { images, registries, credentialProviders, revocations } = parts;
+  const containerd = createCriRuntime(socket, logger, join(dataDir, 'unsynced-pulls.json'));
   return startNodeAgent({
     identity: identityOf(config, parts),
     masters,
     credentials,
     revocations,
-    runtime: createCriRuntime(socket, logger, join(dataDir, 'unsynced-pulls.json')),
-    storage: podStorage(context, parts),
+    runtime: containerd,
+    storage: podStorage(context, parts, containerd),
     logLinks: new LogLinks(runtime.containerLogsDir ?? join(podLogsDir, '../containers'), podLogsDir, logger),
     volumeLeases,
     exclusiveCpus: policy.cpus,
@@ -111,10 +111,14 @@ function identityOf(config: AgentConfig, { machine }: NodeParts): NodeAgentOptio
   };
 }
 
-function podStorage(context: StartContext, parts: NodeParts): NodeAgentOptions['storage'] {
+function podStorage(
+  context: StartContext,
+  parts: NodeParts,
+  containerd: ContainerdRuntime,
+): NodeAgentOptions['storage'] {
   const { config, runtime, paths, whenStarted } = context;
   const { clusterDomain } = config;
-  const { socket, podLogsDir } = runtime;
+  const { podLogsDir } = runtime;
   const { kubelet, mounter, drivers, projections, seLinux, volumeLeases, logs } = parts;
   const cni = { confDir: runtime.cniConfDir, binDir: runtime.cniBinDir ?? standardCni.binDir };
   return createDiskStorage({
@@ -123,7 +127,7 @@ function podStorage(context: StartContext, parts: NodeParts): NodeAgentOptions['
     logsRoot: podLogsDir,
     clusterDomain,
     mounter,
-    mountImage: createImageMounts(socket),
+    mountImage: (image, target) => containerd.mountImage(image, target),
     onNode: (path) => kubelet.onNode(config.podNetwork === false ? cniPathOnNode(path, cni) : path),
     drivers,
     projections,

@@ -2,6 +2,7 @@
  * Implements the runtime interface over CRI v1 on containerd's Unix socket. Events and the cleanup of stray tasks and
  * shims use containerd's native API.
  */
+import { dirname, join } from 'node:path';
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
 import {
@@ -16,9 +17,10 @@ import type { GrpcClient } from '../../../lib/grpc/service.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { readBoot } from '../../host/boot.ts';
 import { PAUSE_IMAGE } from '../../images/build-image.ts';
-import { repairImages } from '../../images/repair-images.ts';
 import { restoreSandboxImage } from '../../images/sandbox-image.ts';
+import { chainIds } from '../../images/unpack-image.ts';
 import { UnsyncedPulls } from '../../images/unsynced-pulls.ts';
+import { UnverifiedLayers } from '../../images/unverified-layers.ts';
 import { countRuntimeCall } from '../../stats/agent-metrics.ts';
 import { containerdClient, grpcCode } from '../containerd-client.ts';
 import {
@@ -40,6 +42,7 @@ import {
 } from '../runtime.ts';
 import { removeEmptyCniResults } from './cni-results.ts';
 import { containerConfig, containerState, linuxResources, sandboxConfig, toContainer, toSandbox } from './convert.ts';
+import { createImageMounts } from './image-mounts.ts';
 import { OrphanShims } from './orphan-shims.ts';
 import { endTask, strayTaskOf } from './stray-tasks.ts';
 import { watchContainerdEvents } from './watch-events.ts';
@@ -54,12 +57,17 @@ const REMOVE_IMAGE_TIMEOUT_MS = 2 * 60_000;
 /** How long containerd may take to kill a container after the grace period. */
 const KILL_TIMEOUT_MS = 60_000;
 
+export interface ContainerdRuntime extends Runtime {
+  /** Mounts an image read-only. @throws Error when the image is missing, may be damaged or cannot be mounted */
+  mountImage(image: string, target: string): Promise<void>;
+}
+
 /** Without `unsyncedPullsFile`, images that a power cut has damaged are not repaired. */
-export function createCriRuntime(socket: string, logger: Logger, unsyncedPullsFile?: string): Runtime {
+export function createCriRuntime(socket: string, logger: Logger, unsyncedPullsFile?: string): ContainerdRuntime {
   return new CriRuntime(socket, logger, unsyncedPullsFile);
 }
 
-class CriRuntime implements Runtime {
+class CriRuntime implements ContainerdRuntime {
   readonly kind = 'containerd';
   readonly #socket: string;
   readonly #logger: Logger;
@@ -67,6 +75,7 @@ class CriRuntime implements Runtime {
   readonly #images: GrpcClient<typeof ImageService>;
   readonly #orphanShims: OrphanShims;
   readonly #pulls: UnsyncedPulls;
+  readonly #unverified: UnverifiedLayers;
   #restoringImage: Promise<void> | undefined;
 
   constructor(socket: string, logger: Logger, unsyncedPullsFile: string | undefined) {
@@ -75,11 +84,13 @@ class CriRuntime implements Runtime {
     this.#runtime = containerdClient(RuntimeService, socket);
     this.#images = containerdClient(ImageService, socket);
     this.#orphanShims = new OrphanShims(socket, logger);
+    const unverifiedFile = unsyncedPullsFile && join(dirname(unsyncedPullsFile), 'unverified-layers.json');
+    this.#unverified = new UnverifiedLayers(socket, unverifiedFile, logger);
     this.#pulls = new UnsyncedPulls({
       file: unsyncedPullsFile,
       sync: async () => syncFileSystem((await this.imageFileSystem()).path),
       repair: (sinceMs) =>
-        repairImages(socket, sinceMs, logger).catch((cause) => {
+        this.#unverified.repair(sinceMs).catch((cause) => {
           throw runtimeError('RepairImages', cause);
         }),
       readBoot,
@@ -189,7 +200,7 @@ class CriRuntime implements Runtime {
   }
 
   async createContainer(sandboxId: string, spec: ContainerSpec, sandbox: SandboxSpec): Promise<string> {
-    await this.#pulls.recover();
+    await this.#requireIntact(spec.imageId, spec.image);
     const answer = await this.#change('CreateContainer', RuntimeService.method.createContainer, {
       podSandboxId: sandboxId,
       config: containerConfig(spec, sandbox.namespaces),
@@ -246,6 +257,8 @@ class CriRuntime implements Runtime {
   }
 
   async imageStatus(image: string): Promise<FoundImage | undefined> {
+    // The repair may remove the image. One that stays unverified is refused on use, where the pod reports the reason.
+    await this.#verify(image);
     const answer = await this.#call('ImageStatus', QUERY_TIMEOUT_MS, (deadline) =>
       this.#images.unary(ImageService.method.imageStatus, { image: { image } }, { deadline }),
     );
@@ -257,6 +270,11 @@ class CriRuntime implements Runtime {
       ...(uid && { user: Number(uid.value) }),
       ...(username !== '' && { username }),
     };
+  }
+
+  async mountImage(image: string, target: string): Promise<void> {
+    await this.#requireIntact(image, image);
+    await createImageMounts(this.#socket)(image, target);
   }
 
   async listImages(): Promise<RuntimeImage[]> {
@@ -331,6 +349,31 @@ class CriRuntime implements Runtime {
   close(): void {
     this.#runtime.close();
     this.#images.close();
+  }
+
+  /**
+   * Waits for the repair after a power cut, and returns why the image may still be damaged. Health checks and sandboxes
+   * do not call this, so that the node stays ready during a long repair.
+   */
+  async #verify(image: string): Promise<string | undefined> {
+    await this.#pulls.recover();
+    const layersOfImage = async () => {
+      const request = { image: { image }, verbose: true };
+      const { info } = await this.#imageCall('ImageStatus', ImageService.method.imageStatus, request);
+      return chainIds(JSON.parse(info.info ?? '{}').imageSpec?.rootfs?.diff_ids ?? []);
+    };
+    return this.#unverified.verify(layersOfImage).catch((cause) => {
+      throw cause instanceof RuntimeError ? cause : runtimeError('RepairImages', cause);
+    });
+  }
+
+  async #requireIntact(image: string, name: string): Promise<void> {
+    const problem = await this.#verify(image);
+    if (problem === undefined) return;
+    throw new RuntimeError(
+      'failed',
+      `image "${name}" may be damaged by a power cut and is not repaired yet: ${problem}`,
+    );
   }
 
   #imageCall<I extends DescMessage, O extends DescMessage>(
