@@ -185,3 +185,20 @@ test("a master's removal keeps a later attempt of its host to join", async () =>
   await membership.change(removal(2));
   expect(joining()).toEqual([{ id: 3, name: 'master-2', phase: 'registered' }]);
 });
+
+test.each([
+  ['is rebuilt', voter(2)],
+  ['moves while it is rebuilt', { ...voter(2), address: 'old:3', disk: 'd2', learner: true }],
+])('a master that is removed while it %s does not become a member again', async (_title, member) => {
+  const { membership, registry, hooks, raft } = setUp(voter(1), member);
+  await registry.save(record(2), () => undefined);
+  hooks.before = async ({ type }) => (type === 'add-learner' ? membership.change(removal(2)) : undefined);
+  await expect(membership.rejoin(2, 'empty', 'd2', record(2))).rejects.toThrow('member 2 is not known');
+  expect(raft.members()).toEqual([voter(1)]);
+});
+
+test('a repeated request removes a learner whose join was given up during an addition of unknown outcome', async () => {
+  const { membership, raft } = setUp(voter(1), { ...voter(2), disk: 'd2', learner: true });
+  await expect(membership.rejoin(2, 'empty', 'd2', record(2))).rejects.toThrow('member 2 is not known');
+  expect(raft.members()).toEqual([voter(1)]);
+});

@@ -58,6 +58,12 @@ export function createMembership(
       if (!isNoMember(error)) throw error;
     });
   };
+  /** Call it after an addition, which always follows the record. A missing record then means a removal. */
+  const requireRecord = async (id: number): Promise<void> => {
+    if (await registry.read(id)) return;
+    await removeIfAdded(id);
+    throw refused(notKnown(id));
+  };
   /** Deletes the record again if the change is refused. After any other failure, the change may still take effect. */
   const admit = async (record: MemberRecord, change: MembershipChange): Promise<void> => {
     const isNew = registry.get(record.id) === undefined;
@@ -91,6 +97,7 @@ export function createMembership(
     );
     await enter(record);
     await raft.changeMembership({ type: 'add-learner', member: { ...peer(record), disk }, promote: true }, options);
+    await requireRecord(record.id);
   };
 
   return {
@@ -160,6 +167,7 @@ export function createMembership(
       if (member?.disk !== undefined && member.disk === disk) {
         // This disk was already admitted: either the response was lost, or the member has moved since.
         if (now && now.raftAddress !== member.address) await readmit(now, disk);
+        else if (member.learner && member.id === id) await requireRecord(id);
         return;
       }
       if (member?.learner && !known && !now) return;
@@ -178,10 +186,7 @@ export function createMembership(
       if (now) await enter(now, !member);
       const promote = entered ? entered.promote === true : true;
       await takeInAnew(raft, { ...peer(record), ...(disk !== '' && { disk }) }, { ...options, promote });
-      if (!member && !(await registry.read(id))) {
-        await removeIfAdded(id);
-        throw refused(notKnown(id));
-      }
+      await requireRecord(id);
       if (member && !entered) onRejoin(record.name, reason);
     },
   };
