@@ -153,7 +153,7 @@ test.each(['deletion', 'change'])(
   'a watch expires if compaction has removed what precedes its first %s',
   async (what) => {
     const { api, client, store } = await createTestApi();
-    const created = await client.create(resources.configMaps, configMap('a'));
+    const created = await client.create<ConfigMap>(resources.configMaps, configMap('a'));
     if (what === 'deletion') await client.delete(resources.configMaps, { namespace: 'default', name: 'a' });
     else await client.update(resources.configMaps, { ...created, data: { changed: 'yes' } });
     await store.compact(store.revision);
