@@ -77,7 +77,8 @@ export function volumeDeleter(context: ControllerContext, call: CallDriver): Run
     const secrets = await drivers.secret(annotations[deletionSecretName], annotations[deletionSecretNamespace]);
     const places = drivers.placesOf(volume);
     if (!(await isSurelyUnwanted(volume))) return false;
-    await drivers.ask(csi!.driver, places, Controller.method.deleteVolume, { volumeId: csi!.volumeHandle, secrets });
+    const request = { volumeId: csi!.volumeHandle, secrets };
+    await drivers.ask(csi!.driver, places, Controller.method.deleteVolume, request, () => isSurelyUnwanted(volume));
     await removeFinalizer(volume);
     const { name = '', uid = '', deletionTimestamp } = volume.metadata!;
     if (!deletionTimestamp)

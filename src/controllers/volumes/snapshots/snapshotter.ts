@@ -199,8 +199,15 @@ class Snapshotter {
         // Confirm the policy: the cache may be stale, or the policy may have changed while this call was queued behind
         // a slow driver.
         const isUnwanted = ({ spec }: VolumeSnapshotContent) => spec.deletionPolicy === 'Delete';
-        if (!(await confirm(this.#client, snapshotResources.contents, content, isUnwanted))) return false;
-        await this.#drivers.ask(driver, this.#placesOf(content), Controller.method.deleteSnapshot, request);
+        const isConfirmed = () => confirm(this.#client, snapshotResources.contents, content, isUnwanted);
+        if (!(await isConfirmed())) return false;
+        await this.#drivers.ask(
+          driver,
+          this.#placesOf(content),
+          Controller.method.deleteSnapshot,
+          request,
+          isConfirmed,
+        );
       }
     }
     await this.#change(content, ({ finalizers = [], ...metadata }) => {
