@@ -136,15 +136,18 @@ test("a master's earlier attempts to join do not reappear after its removal", as
 });
 
 test.each([
-  ['timeout', ''],
+  ['unknown', ''],
   ['refused', 'a2V5'],
-] as const)("a moved master's record keeps its key only if its removal is refused (%s)", async (code, publicKey) => {
-  const { membership, registry, hooks } = setUp(voter(1), { ...voter(2), address: 'old:3', disk: 'd2' });
-  await registry.save(record(2), () => undefined);
-  hooks.before = () => Promise.reject(new ProposalError(code, 'failed'));
-  await expect(membership.rejoin(2, 'empty', 'd2', record(2))).rejects.toThrow('failed');
-  expect(registry.get(2)?.publicKey).toBe(publicKey);
-});
+] as const)(
+  "a moved master's record loses its key only if its removal may take effect (%s)",
+  async (code, publicKey) => {
+    const { membership, registry, hooks } = setUp(voter(1), { ...voter(2), address: 'old:3', disk: 'd2' });
+    await registry.save(record(2), () => undefined);
+    hooks.before = () => Promise.reject(new ProposalError(code, 'failed'));
+    await expect(membership.rejoin(2, 'empty', 'd2', record(2))).rejects.toThrow('failed');
+    expect(registry.get(2)?.publicKey).toBe(publicKey);
+  },
+);
 
 test('a join that is given up just before its addition does not become a member', async () => {
   const { membership, registry, hooks, raft } = setUp(voter(1));
@@ -173,7 +176,7 @@ test("a joining master's record stays if its removal is refused for another reas
 
 test('an addition of unknown outcome keeps the record', async () => {
   const { membership, hooks, joining } = setUp(voter(1));
-  hooks.before = () => Promise.reject(new ProposalError('timeout', 'no response'));
+  hooks.before = () => Promise.reject(new ProposalError('unknown', 'no response'));
   const change = { case: 'addLearner' as const, value: toWire(record(2)) };
   await expect(membership.change(create(ChangeMembershipRequestSchema, { change }))).rejects.toThrow('no response');
   expect(joining()).toEqual([{ id: 2, name: 'master-2', phase: 'registered' }]);

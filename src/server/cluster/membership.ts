@@ -86,9 +86,9 @@ export function createMembership(
     checkRecord(record);
     const removal = { type: 'remove', id: record.id, lost: { address: record.raftAddress } } as const;
     await raft.changeMembership(removal, options).catch(async (error) => {
-      // A refusal may mean that the member still runs at its old address, so its record stays. After any other failure
-      // the removal may take effect, and the master must then be listed as joining.
-      if (!isRefusal(error)) await enter(record);
+      // A refusal may mean that the member still runs at its old address, so its record stays. After an unknown
+      // outcome the removal may take effect, and the master must then be listed as joining.
+      if (error instanceof ProposalError && error.code === 'unknown') await enter(record);
       throw error;
     });
     logger.info(
