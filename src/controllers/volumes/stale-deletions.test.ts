@@ -159,3 +159,33 @@ it('keeps the VolumeSnapshotContent of a deleted snapshot while a claim that is 
   await client.until(() => isDeleted('unwanted'));
   expect(isDeleted('kept')).toBe(false);
 });
+
+/** Makes the call fail as if its node were away, after the user has rescued the data. */
+function rescueDuring(method: string, rescue: () => void): void {
+  seedNodes(client, 'b');
+  storage.answers[method] = (request) => {
+    rescue();
+    return FakeStorage.refuse(14, 'the node does not respond')(request);
+  };
+}
+
+it('does not repeat the deletion of a volume through another node once it is set to Retain', async () => {
+  client.seed(volumes, releasedVolume('kept'));
+  rescueDuring('DeleteVolume', () =>
+    changeVolume(({ spec }) => Object.assign(spec!, { persistentVolumeReclaimPolicy: 'Retain' })),
+  );
+  void volumeDeleter(leader.context, storage.call).run();
+  await client.until(() => storage.calls.length > 0);
+  await client.idle();
+  expect(storage.methods).toEqual(['DeleteVolume']);
+});
+
+it('does not repeat the deletion of a snapshot through another node once it is set to Retain', async () => {
+  const annotations = { [snapshotAnnotations.beingDeleted]: 'yes' };
+  client.seed(contents, contentOf('kept', { deletionTimestamp, annotations }));
+  rescueDuring('DeleteSnapshot', retainContent);
+  void snapshotterController(leader.context, storage.call).run();
+  await client.until(() => storage.calls.length > 0);
+  await client.idle();
+  expect(storage.methods).toEqual(['DeleteSnapshot']);
+});
