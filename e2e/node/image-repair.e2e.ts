@@ -6,8 +6,9 @@ import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wri
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { silentLogger } from '../../src/lib/logger.ts';
+import { type Logger, silentLogger } from '../../src/lib/logger.ts';
 import { writeTar } from '../../src/node-agent/images/tar-writer.ts';
 import { type ContainerdRuntime, createCriRuntime } from '../../src/node-agent/runtime/cri/cri-runtime.ts';
 import { createImageMounts } from '../../src/node-agent/runtime/cri/image-mounts.ts';
@@ -28,9 +29,9 @@ const ctr = (...args: string[]) => run('ctr', '-a', socket, '-n', 'k8s.io', ...a
 const loseBlob = (digest: string) =>
   rmSync(join(disk, 'io.containerd.content.v1.content/blobs', digest.replace(':', '/')));
 
-function restartAgent(): void {
+function restartAgent(logger = silentLogger): void {
   runtime?.close();
-  runtime = createCriRuntime(socket, silentLogger, marker);
+  runtime = createCriRuntime(socket, logger, marker);
 }
 
 beforeAll(async () => {
@@ -80,6 +81,7 @@ async function pulledImage(tag: string) {
   const [lowerFile, upperFile] = files.map((file) => globSync(`${disk}/*.overlayfs/snapshots/*/fs/${file.name}`)[0]!);
   return {
     ...blobs,
+    tars,
     name,
     top,
     lowerFile: lowerFile!,
@@ -87,9 +89,9 @@ async function pulledImage(tag: string) {
     pull,
     manifest: ctr('images', 'list', `name==${name}`).match(/sha256:\w+/)![0],
     /** Leaves the marker that an agent finds after a cut during this pull. */
-    reboot() {
+    reboot(logger?: Logger) {
       writeFileSync(marker, JSON.stringify({ boot: 'an earlier boot', sinceMs }));
-      restartAgent();
+      restartAgent(logger);
     },
     addStoppedContainer: () => ctr('snapshots', 'prepare', `container-${tag}`, top),
     async expectIntact() {
@@ -136,6 +138,8 @@ test('an image that cannot be repaired on a full disk is refused by name, and re
   run('truncate', '-s', `-${fileBytes / 2}`, join(disk, 'filler'));
   image.reboot();
   await expect(createContainer(image.name)).rejects.toThrow(new RegExp(`${image.name}.*no space left`));
+  // The repair has not used up the rest of the disk.
+  await expect(createContainer(image.name)).rejects.toThrow('the check needs');
   await other.expectIntact();
   rmSync(join(disk, 'filler'));
   restartAgent();
@@ -207,4 +211,44 @@ test('an image whose blobs containerd has discarded stays usable', async () => {
   ctr('content', 'remove', ...image.layers);
   image.reboot();
   await image.expectIntact();
+});
+
+test('a layer whose blob is lost is not trusted because another image compresses it differently', async () => {
+  const image = await pulledImage('packed');
+  registry.add('stored', image.tars, 0);
+  const other = image.name.replace(':packed', ':stored');
+  await runtime.pullImage(other, undefined, new AbortController().signal);
+  await expect.poll(() => existsSync(marker), patience).toBe(false);
+  loseBlob(image.layers[1]!);
+  writeFileSync(image.upperFile, '');
+  image.reboot();
+  for (const name of [image.name, other]) expect(await runtime.imageStatus(name)).toBeUndefined();
+});
+
+test('an image that is imported during the repair stays', async () => {
+  const image = await pulledImage('imported');
+  const archive = join(folder, 'image.tar');
+  ctr('images', 'export', archive, image.name);
+  loseBlob(image.config);
+  const importer = pathToFileURL(join(import.meta.dirname, '../../src/node-agent/images/import-image.ts'));
+  const script = `await (await import('${importer}')).importImage(...${JSON.stringify([socket, archive])})`;
+  // The repair creates a child logger for each layer that it checks.
+  const child = vi.fn(() => silentLogger);
+  child.mockImplementationOnce(() => {
+    run(process.execPath, '--input-type=module', '--eval', script);
+    return silentLogger;
+  });
+  image.reboot(Object.assign(Object.create(silentLogger), { child }));
+  expect(await runtime.imageStatus(image.name)).toBeDefined();
+  expect(child).toHaveBeenCalled();
+  expect(ctr('content', 'list', '--quiet')).toContain(image.config);
+  await image.expectIntact();
+});
+
+test('the repair frees what an interrupted repair has left', async () => {
+  const image = await pulledImage('interrupted');
+  ctr('leases', 'create', '--id', 'trimast-repair');
+  image.reboot();
+  await image.expectIntact();
+  expect(ctr('leases', 'list')).not.toContain('trimast-repair');
 });

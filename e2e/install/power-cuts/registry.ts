@@ -23,8 +23,8 @@ export class Registry {
   });
 
   /** Serves an image under this tag in every repository. Returns the digests of its config and its layers. */
-  add(tag: string, tars: readonly Buffer[]): { config: string; layers: string[] } {
-    const layers = tars.map((tar) => this.#store(`${types}.layer.v1.tar+gzip`, gzipSync(tar, { level: 1 })));
+  add(tag: string, tars: readonly Buffer[], level = 1): { config: string; layers: string[] } {
+    const layers = tars.map((tar) => this.#store(`${types}.layer.v1.tar+gzip`, gzipSync(tar, { level })));
     const image = {
       architecture: process.arch === 'x64' ? 'amd64' : process.arch,
       os: 'linux',

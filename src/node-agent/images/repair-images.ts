@@ -20,7 +20,7 @@ import type { GrpcClient } from '../../lib/grpc/service.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { containerdClient, grpcCode } from '../runtime/containerd-client.ts';
 import { underLease } from './lease.ts';
-import { forgetBlob } from './lost-blobs.ts';
+import { forgetBlob, isFileLost } from './lost-blobs.ts';
 import { directoryOf, type LayerClients, refuseIfMounted, removeSnapshot, restoreLayer } from './repair-layer.ts';
 import { listed, readStoredImages, type StoredImage, type StoredImages } from './stored-images.ts';
 import { snapshotter, unless } from './unpack-image.ts';
@@ -55,7 +55,7 @@ export interface Repair {
  * @throws Error when containerd does not respond or cannot delete a record, or `save` fails
  */
 export function repairImages(socket: string, repair: Repair): Promise<void> {
-  return underLease(socket, async (leaseId) => {
+  const work = async (leaseId: string) => {
     const clients = {
       content: containerdClient(Content, socket, { leaseId }),
       snapshots: containerdClient(Snapshots, socket, { leaseId }),
@@ -64,18 +64,22 @@ export function repairImages(socket: string, repair: Repair): Promise<void> {
       cri: containerdClient(ImageService, socket),
     };
     try {
-      const stored = await readStoredImages(clients.content, clients.images, repair.logger);
-      const { removed, unverified } = await repairLayers(clients, stored, repair);
+      const read = () => readStoredImages(clients.content, clients.images, repair.logger);
+      const { removed, unverified } = await repairLayers(clients, await read(), repair);
+      // Checking the layers takes long, and an import may have restored blobs meanwhile.
+      const stored = await read();
       await removeBrokenImages(clients, stored, removed.union(repair.layers), repair.logger);
       await repair.save(unverified);
       for (const digest of stored.lost) {
+        if (!(await isFileLost(clients.content, digest))) continue;
         repair.logger.warn({ digest }, 'deleting the record of an image blob that was lost in a power cut');
         await forgetBlob(clients.content, digest);
       }
     } finally {
       for (const client of Object.values(clients)) client.close();
     }
-  });
+  };
+  return underLease(socket, work, 'trimast-repair');
 }
 
 async function repairLayers(clients: Clients, stored: StoredImages, repair: Repair) {
@@ -87,11 +91,12 @@ async function repairLayers(clients: Clients, stored: StoredImages, repair: Repa
   async function repairLayer(layer: Info, users: readonly StoredImage[], log: Logger): Promise<void> {
     const source = stored.sources.get(layer.name);
     const directory = await directoryOf(clients, layer);
+    const isSuspect = layers.has(layer.name) || stored.lostLayers.has(layer.name) || !existsSync(directory);
     if (source) {
       if (unverified.has(layer.parent)) throw new Error(unverified.get(layer.parent));
       if (await restoreLayer(clients, layer, source, directory))
         log.warn('restored the files of an image layer that was damaged in a power cut');
-    } else if (!layers.has(layer.name) && existsSync(directory) && users.some(({ hasLostBlob }) => !hasLostBlob)) {
+    } else if (!isSuspect && users.some(({ hasLostBlob }) => !hasLostBlob)) {
       // Nothing points to damage: containerd can be configured to discard a blob once it is unpacked.
       log.warn('cannot check an image layer without its blob; remove the image if its pods fail');
     } else {

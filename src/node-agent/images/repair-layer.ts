@@ -1,7 +1,7 @@
 /** Compares one layer with its blob, and restores its files. The snapshot stays, because containers may refer to it. */
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { readFile, statfs } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
 import { Diff } from '../../gen/containerd/services/diff/v1/diff_pb.ts';
@@ -16,6 +16,8 @@ import { layerDirectory, snapshotter, unless } from './unpack-image.ts';
 
 const callTimeoutMs = 120_000;
 const applyTimeoutMs = 30 * 60_000;
+/** The share of the disk that a check leaves free for other writers. */
+const spareShare = 0.01;
 
 const within = (ms: number) => ({ deadline: Date.now() + ms });
 
@@ -38,13 +40,14 @@ export async function directoryOf(clients: LayerClients, { name: parent }: Info)
   }
 }
 
-/** Returns whether the files had to be restored. @throws Error if they are damaged and mounted */
+/** Returns whether the files were restored. @throws Error if they are damaged and mounted, or the disk is full */
 export async function restoreLayer(
   clients: LayerClients,
   layer: Info,
   source: Source,
   directory: string,
 ): Promise<boolean> {
+  await requireRoom(clients, layer, directory);
   const key = `trimast-unpack-${randomUUID()}`;
   const request = { snapshotter, key, parent: layer.parent };
   const { mounts } = await clients.snapshots.unary(Snapshots.method.prepare, request, within(callTimeoutMs));
@@ -66,6 +69,15 @@ export async function restoreLayer(
   } finally {
     await removeSnapshot(clients, key);
   }
+}
+
+/** Volumes and a master's log may share the disk, so an unpack that cannot finish must not fill it. */
+async function requireRoom({ snapshots }: LayerClients, { name: key }: Info, directory: string): Promise<void> {
+  const { size } = await snapshots.unary(Snapshots.method.usage, { snapshotter, key }, within(callTimeoutMs));
+  const { bavail, blocks, bsize } = await statfs(dirname(dirname(directory)));
+  const neededBytes = Number(size) + spareShare * blocks * bsize;
+  if (bavail * bsize < neededBytes)
+    throw new Error(`no space left on the image disk: the check needs ${Math.ceil(neededBytes / 2 ** 20)} MiB`);
 }
 
 /** A layer is the root of a bind mount, or a `lowerdir` of an overlay, where its path may be relative. */

@@ -32,6 +32,8 @@ export interface StoredImage {
 export interface StoredImages {
   /** The blobs that have a record but no file. */
   readonly lost: ReadonlySet<string>;
+  /** The chain IDs of the layers that were unpacked from a lost blob, or could have been. */
+  readonly lostLayers: ReadonlySet<string>;
   /** By chain ID. Only layers whose blob is stored have a source. */
   readonly sources: ReadonlyMap<string, Source>;
   readonly images: readonly StoredImage[];
@@ -59,11 +61,13 @@ export async function readStoredImages(
       manifests.set(digest, (await sourcesOf(content, digest).catch(logFailure(digest))) ?? []);
   const unreadable = blobs.filter(({ digest }) => !manifests.has(digest));
   const labelled = unreadable.map(({ labels }) => sourcesByLabels(labels, blobs));
-  const sources = [...labelled, ...manifests.values()].flat().filter(({ blob }) => isStored(blob.digest));
+  const layers = [...labelled, ...manifests.values()].flat();
+  const sources = layers.filter(({ blob }) => isStored(blob.digest));
 
   const records = await images.unary(Images.method.list, {}, limit());
   return {
     lost,
+    lostLayers: new Set(layers.filter(({ blob }) => lost.has(blob.digest)).map(({ chainId }) => chainId)),
     sources: new Map(sources.map((source) => [source.chainId, source])),
     images: records.images.map(({ name, target }) => {
       const digests = new Set([target!.digest]);
