@@ -1,5 +1,5 @@
 import { create } from '@bufbuild/protobuf';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { ChangeMembershipRequestSchema } from '../../gen/trimast/cluster/v1/cluster_pb.ts';
 import { silentLogger } from '../../lib/logger.ts';
 import { type MembershipChange, ProposalError, type RaftMember } from '../../raft/types.ts';
@@ -204,4 +204,20 @@ test('a repeated request removes a learner whose join was given up during an add
   const { membership, raft } = setUp(voter(1), { ...voter(2), disk: 'd2', learner: true });
   await expect(membership.rejoin(2, 'empty', 'd2', record(2))).rejects.toThrow('member 2 is not known');
   expect(raft.members()).toEqual([voter(1)]);
+});
+
+test.each([
+  ['rebuild', voter(2)],
+  ['move during a rebuild', { ...voter(2), address: 'old:3', disk: 'd2', learner: true }],
+])('a %s does not store the record of a master again that was just removed', async (_title, member) => {
+  const { membership, registry, raft } = setUp(voter(1), member);
+  await registry.save(registration(2), () => undefined);
+  const save = registry.save.bind(registry);
+  vi.spyOn(registry, 'save').mockImplementationOnce(async (...args) => {
+    await membership.change(removal(2));
+    return save(...args);
+  });
+  await expect(membership.rejoin(2, 'empty', 'd2', record(2))).rejects.toThrow('member 2 is not known');
+  expect(raft.members()).toEqual([voter(1)]);
+  expect(registry.list()).toEqual([]);
 });

@@ -38,7 +38,7 @@ export function createMembership(
   const peer = ({ id, name, raftAddress }: MemberRecord) => ({ id, name, address: raftAddress });
   const find = (id: number): RaftMember | undefined => raft.members().find((member) => member.id === id);
 
-  /** Stores an unsigned record, which discards any key known for this ID. */
+  /** Stores an unsigned record, which discards any key known for this ID. `mustExist` honors a removal. */
   const enter = async (record: MemberRecord, mustExist = false): Promise<void> => {
     checkRecord(record);
     const refuse = (known: MemberRecord | undefined) => (mustExist && !known ? notKnown(record.id) : undefined);
@@ -84,18 +84,19 @@ export function createMembership(
    */
   const readmit = async (record: MemberRecord, disk: string): Promise<void> => {
     checkRecord(record);
+    const hasRecord = registry.get(record.id) !== undefined;
     const removal = { type: 'remove', id: record.id, lost: { address: record.raftAddress } } as const;
     await raft.changeMembership(removal, options).catch(async (error) => {
       // A refusal may mean that the member still runs at its old address, so its record stays. After an unknown
       // outcome the removal may take effect, and the master must then be listed as joining.
-      if (error instanceof ProposalError && error.code === 'unknown') await enter(record);
+      if (error instanceof ProposalError && error.code === 'unknown') await enter(record, hasRecord);
       throw error;
     });
     logger.info(
       { member: record.name, to: record.raftAddress },
       'a member has changed its Raft address while it was being rebuilt',
     );
-    await enter(record);
+    await enter(record, hasRecord);
     await raft.changeMembership({ type: 'add-learner', member: { ...peer(record), disk }, promote: true }, options);
     await requireRecord(record.id);
   };
@@ -183,7 +184,7 @@ export function createMembership(
         );
       if (entered && entered.id !== id) await raft.changeMembership({ type: 'remove', id: entered.id }, options);
       // Discards the stored identity key, because the member may have lost that too. Its certificate has identified it.
-      if (now) await enter(now, !member);
+      if (now) await enter(now, known !== undefined);
       const promote = entered ? entered.promote === true : true;
       await takeInAnew(raft, { ...peer(record), ...(disk !== '' && { disk }) }, { ...options, promote });
       await requireRecord(id);
