@@ -2,7 +2,7 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -232,15 +232,20 @@ test('an image that is imported during the repair stays', async () => {
   loseBlob(image.config);
   const importer = pathToFileURL(join(import.meta.dirname, '../../src/node-agent/images/import-image.ts'));
   const script = `await (await import('${importer}')).importImage(...${JSON.stringify([socket, archive])})`;
-  // The repair creates a child logger for each layer that it checks.
-  const child = vi.fn(() => silentLogger);
-  child.mockImplementationOnce(() => {
-    run(process.execPath, '--input-type=module', '--eval', script);
-    return silentLogger;
-  });
-  image.reboot(Object.assign(Object.create(silentLogger), { child }));
+  let imported: Promise<unknown[]> | undefined;
+  // Holds the repair just before it deletes the image, until the import has finished or waits for the lock.
+  const warn = (_fields: unknown, message: string) => {
+    if (imported || !message.startsWith('removing an image')) return;
+    const child = spawn(process.execPath, ['--input-type=module', '--eval', script], { stdio: 'inherit' });
+    imported = once(child, 'exit');
+    const isWaiting = new RegExp(`-> FLOCK .*:${statSync(folder).ino} `);
+    const hasExited = () => readFileSync(`/proc/${child.pid}/stat`, 'utf8').includes(') Z ');
+    while (!hasExited() && !isWaiting.test(readFileSync('/proc/locks', 'utf8'))) run('sleep', '0.05');
+  };
+  image.reboot(Object.assign(Object.create(silentLogger), { warn }));
+  await runtime.imageStatus(image.name);
+  expect(await imported).toEqual([0, null]);
   expect(await runtime.imageStatus(image.name)).toBeDefined();
-  expect(child).toHaveBeenCalled();
   expect(ctr('content', 'list', '--quiet')).toContain(image.config);
   await image.expectIntact();
 });

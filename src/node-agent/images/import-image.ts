@@ -12,6 +12,7 @@ import type { GrpcClient } from '../../lib/grpc/service.ts';
 import { normalizeReference } from '../../lib/image-reference.ts';
 import { containerdClient, grpcCode } from '../runtime/containerd-client.ts';
 import { type Blob, type Descriptor, type ImageArchive, openImageArchive } from './image-archive.ts';
+import { withImageLock } from './image-lock.ts';
 import { underLease } from './lease.ts';
 import { forgetBlob, isFileLost } from './lost-blobs.ts';
 import { unpackImage } from './unpack-image.ts';
@@ -36,7 +37,7 @@ export async function importImage(
   const archive = await openImageArchive(archiveFile);
   try {
     const wanted = chooseNames(archive, archiveFile, names);
-    await underLease(containerdSocket, async (leaseId) => {
+    const store = async (leaseId: string) => {
       const content = containerdClient(Content, containerdSocket, { leaseId });
       const images = containerdClient(Images, containerdSocket, { leaseId });
       try {
@@ -52,7 +53,8 @@ export async function importImage(
         containerdSocket,
         wanted.map((image) => image.name),
       );
-    });
+    };
+    await withImageLock(containerdSocket, 'shared', () => underLease(containerdSocket, store));
     return wanted.map((image) => image.name);
   } finally {
     await archive.close();

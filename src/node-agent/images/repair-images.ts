@@ -19,6 +19,7 @@ import { waitUntil } from '../../lib/async/poll.ts';
 import type { GrpcClient } from '../../lib/grpc/service.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { containerdClient, grpcCode } from '../runtime/containerd-client.ts';
+import { withImageLock } from './image-lock.ts';
 import { underLease } from './lease.ts';
 import { forgetBlob, isFileLost } from './lost-blobs.ts';
 import { directoryOf, type LayerClients, refuseIfMounted, removeSnapshot, restoreLayer } from './repair-layer.ts';
@@ -66,7 +67,7 @@ export function repairImages(socket: string, repair: Repair): Promise<void> {
     try {
       const read = () => readStoredImages(clients.content, clients.images, repair.logger);
       const { removed, unverified } = await repairLayers(clients, await read(), repair);
-      // Checking the layers takes long, and an import may have restored blobs meanwhile.
+      // Checking the layers takes long, and `ctr`, which takes no lock, may have restored blobs meanwhile.
       const stored = await read();
       await removeBrokenImages(clients, stored, removed.union(repair.layers), repair.logger);
       await repair.save(unverified);
@@ -79,7 +80,7 @@ export function repairImages(socket: string, repair: Repair): Promise<void> {
       for (const client of Object.values(clients)) client.close();
     }
   };
-  return underLease(socket, work, 'trimast-repair');
+  return withImageLock(socket, 'exclusive', () => underLease(socket, work, 'trimast-repair'));
 }
 
 async function repairLayers(clients: Clients, stored: StoredImages, repair: Repair) {
