@@ -221,3 +221,15 @@ test.each([
   expect(raft.members()).toEqual([voter(1)]);
   expect(registry.list()).toEqual([]);
 });
+
+test('a removal holds if a whole rebuild fits in before it deletes the record', async () => {
+  const { membership, registry, raft } = setUp(voter(1), voter(2));
+  await registry.save(record(2), () => undefined);
+  const remove = registry.remove.bind(registry);
+  vi.spyOn(registry, 'remove').mockImplementationOnce(async (id) => {
+    await membership.rejoin(2, 'empty', 'd2', record(2));
+    return remove(id);
+  });
+  await membership.change(removal(2));
+  expect(raft.members()).toEqual([voter(1)]);
+});

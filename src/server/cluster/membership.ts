@@ -50,7 +50,7 @@ export function createMembership(
     error instanceof ProposalError && error.code === 'refused';
   const isNoMember = (error: unknown) => isRefusal(error) && error.message.includes(unknownMemberRefusal);
   /**
-   * Undoes an addition that overlapped with giving up the join. The removal calls it after deleting the record, and the
+   * Undoes an addition that overlapped with a master's removal. The removal calls it after deleting the record, and the
    * join on finding the record deleted after its addition, so one of them sees the other.
    */
   const removeIfAdded = async (id: number): Promise<void> => {
@@ -124,7 +124,7 @@ export function createMembership(
           const record = registry.get(id);
           if (record) await forgetAttempts(record);
           await registry.remove(id);
-          if (isJoining) await removeIfAdded(id);
+          if (isJoining || find(id)) await removeIfAdded(id);
           return;
         }
         case 'replace': {
