@@ -28,7 +28,11 @@ export async function imageLoad(file: string, options: LoadOptions): Promise<voi
   const targets = isMachine ? [await machineNode(machine, options, pushAdvice)] : localNodes(options, pushAdvice);
   if (!existsSync(file)) throw new CliError(`no such file: ${file}`, { exitCode: 2 });
   const results = await Promise.all(
-    targets.map(({ socket }) => importImage(socket, file, options.name ? [options.name] : undefined)),
+    targets.map(({ node, socket }) =>
+      importImage(socket, file, options.name ? [options.name] : undefined, () =>
+        process.stderr.write(`${node}: waiting until the agent has checked its images after a power cut\n`),
+      ),
+    ),
   );
   for (const [index, names] of results.entries())
     process.stdout.write(`${targets[index]!.node}: ${names.join(', ')}\n`);

@@ -37,6 +37,7 @@ const workerPrograms = {
   nft: 'nftables',
   ip: 'iproute2',
   nsenter: 'util-linux',
+  flock: 'util-linux',
   mount: 'mount',
   conntrack: 'conntrack',
 } as const;

@@ -3,33 +3,48 @@
  * restored. They run in different processes, so the lock is an flock on the directory of containerd's socket. The
  * kernel releases it when its process ends.
  */
-import { open } from 'node:fs/promises';
+import { type FileHandle, open, realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { startProgram } from '../../lib/process/start-program.ts';
 
-/** Imports share the lock, and a repair holds it alone. @throws Error if `flock` fails */
-export async function withImageLock<T>(
-  socket: string,
-  mode: 'shared' | 'exclusive',
-  work: () => Promise<T>,
-): Promise<T> {
-  const directory = await open(dirname(socket), 'r').catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ENOENT' && error.code !== 'EACCES') throw error;
-  });
+export interface ImageLock {
+  readonly socket: string;
+  /** Imports share the lock, and a repair holds it alone. */
+  readonly mode: 'shared' | 'exclusive';
+  /** Called if another process holds the lock. */
+  readonly onWait?: (() => void) | undefined;
+}
+
+/** The exit code with which `flock -n` reports that the lock is held. */
+const isHeldCode = 1;
+
+/** @throws Error if `flock` fails */
+export async function withImageLock<T>({ socket, mode, onWait }: ImageLock, work: () => Promise<T>): Promise<T> {
+  const directory = await realpath(socket)
+    .then((path) => open(dirname(path), 'r'))
+    .catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOENT' && error.code !== 'EACCES') throw error;
+    });
   // containerd cannot be reached either, and `work` reports that more clearly.
   if (!directory) return work();
   try {
-    // The lock belongs to the open directory, so it outlasts the program.
-    const { code, startError } = await startProgram('flock', [mode === 'shared' ? '-s' : '-x', '3'], {
-      timeoutMs: { none: 'the calls of the import or repair that holds the lock have timeouts' },
-      stdio: ['ignore', 'ignore', 'inherit', directory.fd],
-    }).exited;
-    if (code !== 0)
-      throw new Error(
-        `cannot lock "${dirname(socket)}" with flock from util-linux: ${startError?.message ?? `exit code ${code}`}`,
-      );
+    const flag = mode === 'shared' ? '-s' : '-x';
+    if (!(await flock(directory, [flag, '-n']))) {
+      onWait?.();
+      if (!(await flock(directory, [flag]))) throw new Error(`cannot lock the directory of "${socket}"`);
+    }
     return await work();
   } finally {
     await directory.close();
   }
+}
+
+/** Returns whether the lock was taken. It belongs to the open directory, so it outlasts the program. */
+async function flock(directory: FileHandle, flags: readonly string[]): Promise<boolean> {
+  const { code, startError } = await startProgram('flock', [...flags, '3'], {
+    timeoutMs: { none: 'an import or a repair takes as long as its images need' },
+    stdio: ['ignore', 'ignore', 'inherit', directory.fd],
+  }).exited;
+  if (code === 0 || code === isHeldCode) return code === 0;
+  throw new Error(`cannot lock the images with flock from util-linux: ${startError?.message ?? `exit code ${code}`}`);
 }

@@ -24,7 +24,7 @@ const CRI_VISIBLE_POLL_MS = 20;
 
 /**
  * Imports every image of an OCI or Docker archive (gzipped or not) so that pods can use it, and returns the images'
- * names. `names` replaces the names in the archive.
+ * names. `names` replaces the names in the archive. `onWait` is called if the import must wait for a repair.
  *
  * @throws Error when the archive is not readable, `names` is given and the archive does not hold exactly one image, an
  * image has no name, or a call to containerd fails.
@@ -33,6 +33,7 @@ export async function importImage(
   containerdSocket: string,
   archiveFile: string,
   names?: readonly string[],
+  onWait?: () => void,
 ): Promise<string[]> {
   const archive = await openImageArchive(archiveFile);
   try {
@@ -54,7 +55,9 @@ export async function importImage(
         wanted.map((image) => image.name),
       );
     };
-    await withImageLock(containerdSocket, 'shared', () => underLease(containerdSocket, store));
+    await withImageLock({ socket: containerdSocket, mode: 'shared', onWait }, () =>
+      underLease(containerdSocket, store),
+    );
     return wanted.map((image) => image.name);
   } finally {
     await archive.close();

@@ -80,7 +80,8 @@ export function repairImages(socket: string, repair: Repair): Promise<void> {
       for (const client of Object.values(clients)) client.close();
     }
   };
-  return withImageLock(socket, 'exclusive', () => underLease(socket, work, 'trimast-repair'));
+  const onWait = () => repair.logger.warn('the check of the images waits for an import, such as "trimast image load"');
+  return withImageLock({ socket, mode: 'exclusive', onWait }, () => underLease(socket, work, 'trimast-repair'));
 }
 
 async function repairLayers(clients: Clients, stored: StoredImages, repair: Repair) {
