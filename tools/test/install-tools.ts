@@ -19,6 +19,7 @@ const gateTools: readonly DebianTool[] = [
   ['ps', 'procps'],
   ['cc', 'build-essential'],
   ['restic', 'restic'],
+  ['mkfs.xfs', 'xfsprogs'],
   ['gpg', 'gpg'],
   ['gpg-agent', 'gpg-agent'],
   ['gpgv', 'gpgv'],
