@@ -8,10 +8,11 @@ import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { SourceOptions } from '../../backup/volumes/consistency.ts';
 import type { JobRequests } from '../../backup/volumes/jobs.ts';
+import { sleep } from '../../lib/async/sleep.ts';
 import type { Around } from '../../storage/local/bounded-copy.ts';
 import { run } from '../../storage/local/commands.ts';
 import { PauseError } from '../../storage/local/freeze.ts';
-import { mountedVolume } from '../../storage/local/loop-devices.ts';
+import { loopDevicesOf, mountedVolume } from '../../storage/local/loop-devices.ts';
 import { NoRoomError } from '../../storage/local/temporary-snapshot.ts';
 import { canMount, mountDisk } from '../../storage/local/testing/file-systems.ts';
 import { TestDriver } from '../../storage/local/testing/test-driver.ts';
@@ -182,6 +183,18 @@ describe.skipIf(!canMount)('withBackupSource', () => {
     await driver.unmount(volumeId);
     const write = () => run('debugfs', ['-w', '-R', 'mkdir new', join(driver.disk, 'volumes', volumeId, 'image')]);
     await expect(backUp({}, write)).rejects.toThrow('was written while it was being copied');
+  });
+
+  test('a volume whose loop device is still being detached counts as unused', async () => {
+    await start();
+    const [device] = await loopDevicesOf(join(driver.disk, 'volumes', volumeId, 'image'));
+    // The kernel detaches a device on its last close, and udev often has it open for a moment.
+    const holder = await open(device!.path, 'r');
+    await driver.unmount(volumeId);
+    const isInUse = driver.transfers.isInUse(volumeId);
+    await sleep(200);
+    await holder.close();
+    expect(await isInUse).toBe(false);
   });
 
   test('a live backup reads between the hooks, cannot write, and follows no symlink', async () => {

@@ -119,7 +119,9 @@ export class Transfers {
 
   /** Whether the image is attached to a loop device, as it is while the volume is staged for pods. */
   async isInUse(id: string): Promise<boolean> {
-    return (await loopDevicesOf((await this.#find(id)).image)).length > 0;
+    const { image } = await this.#find(id);
+    // A loop device can outlast its unmount for a moment.
+    return (await mountedVolume(image)) !== undefined || !(await isDetached(image));
   }
 
   /**
